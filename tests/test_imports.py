@@ -1,8 +1,12 @@
-"""Importing Rota to enqueue a job costs nothing that only some need."""
+"""Importing Rota to enqueue a job costs nothing that only some need, and no modules import each other."""
 
+import ast
 import subprocess
 import sys
+from collections.abc import Iterator
 from functools import cache
+from graphlib import TopologicalSorter
+from pathlib import Path
 
 import pytest
 
@@ -39,6 +43,26 @@ def test_lazy_modules_resolve_in_annotations_and_as_attributes() -> None:
     hints = "import rota, typing; assert typing.get_type_hints(rota.Rota.stats)['return'].__name__ == 'Stats'"
     assert "rota.admin" in _imported_by(hints)
     assert "rota.admin" in _imported_by("import rota; rota.rules.health.Trouble, rota.admin.where")
+
+
+def test_no_modules_import_each_other() -> None:
+    """Imports in functions and for type checkers count too. A `CycleError` lists the modules."""
+    source = Path(__file__).parents[1] / "src"
+    files = {".".join(each.relative_to(source).with_suffix("").parts): each for each in source.glob("rota/**/*.py")}
+    files = {module.removesuffix(".__init__"): file for module, file in files.items()}
+    graph = {module: set(_imports_in(file, files)) - {module} for module, file in files.items()}
+    assert "rota.tasks.mapping" in graph["rota.tasks.task"]
+    TopologicalSorter(graph).prepare()
+
+
+def _imports_in(file: Path, modules: dict[str, Path]) -> Iterator[str]:
+    blocks: list[ast.AST] = [ast.parse(file.read_bytes())]
+    for node in blocks:
+        blocks += (each for each in ast.iter_child_nodes(node) if not isinstance(each, ast.expr))
+        if isinstance(node, ast.Import):
+            yield from (each.name for each in node.names)
+        elif isinstance(node, ast.ImportFrom):
+            yield from (name if (name := f"{node.module}.{each.name}") in modules else str(node.module) for each in node.names)
 
 
 @cache

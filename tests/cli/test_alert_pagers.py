@@ -14,10 +14,10 @@ import requests
 from cli.conftest import Call
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.cli.alerts.messages import compose
-from rota.cli.alerts.state_file import StateFile
-from rota.cli.alerts.targets import Target
-from rota.cli.alerts.watcher import Watcher
+from rota.alerts.messages import compose
+from rota.alerts.state_file import StateFile
+from rota.alerts.targets import Target
+from rota.alerts.watcher import Watcher
 from rota.rules.alerts import Policy
 from rota.rules.health import Problem, ProblemKind
 

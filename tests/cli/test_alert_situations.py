@@ -13,9 +13,9 @@ import pytest
 from rota import Abandon, Cron, Limit, Retry, Rota
 from rota._utils.clock import SECOND
 from rota.admin import where
-from rota.cli.alerts.messages import Message, compose
-from rota.cli.alerts.state_file import Saved, StateFile
-from rota.cli.alerts.watcher import Watcher
+from rota.alerts.messages import Message, compose
+from rota.alerts.state_file import Saved, StateFile
+from rota.alerts.watcher import Watcher
 from rota.execution.history import HistoryRecorder
 from rota.metrics import exposition
 from rota.rules.alerts import Policy
@@ -45,7 +45,7 @@ class Site:
         self.sent: list[tuple[str, int]] = []
         self.marked = 0
         self._stack, self._folder = stack, folder
-        monkeypatch.setattr("rota.cli.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
+        monkeypatch.setattr("rota.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
 
     def start(self, *, app: dict[str, Any] | None = None, **options: Any) -> Any:
         self.app = self._stack.enter_context(Rota("memory://", clock=self.clock, **(app or {})))

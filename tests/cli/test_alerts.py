@@ -22,10 +22,10 @@ from aiosmtpd.controller import Controller
 from cli.conftest import Call, command, environment
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.cli.alerts.messages import Message, compose
-from rota.cli.alerts.state_file import StateFile
-from rota.cli.alerts.targets import DeliveryFailed, Ping, Target
-from rota.cli.alerts.watcher import Watcher
+from rota.alerts.messages import Message, compose
+from rota.alerts.state_file import StateFile
+from rota.alerts.targets import DeliveryFailed, Ping, Target
+from rota.alerts.watcher import Watcher
 from rota.rules.alerts import AlertState, Policy, evaluate
 from rota.rules.health import Problem, ProblemKind
 from support.redis_servers import free_port

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from rota._utils.durations import parse_duration
-from rota.cli.params import format_duration
+from rota._utils.formats import format_duration
 
 
 @pytest.mark.parametrize(

@@ -11,10 +11,11 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from rota.cli.rows import ReadOptions, read_options, read_rows
+from rota.cli.backfill.options import read_options
 from rota.codec import Signature
 from rota.codec.cells import warn_once
 from rota.errors import ArgumentsError
+from rota.files import ReadOptions, read_rows
 
 CLEAN = "order_id,name,price\n1,Zoë,19.90\n2,007,5\n"
 CALLS = [{"order_id": 1, "name": "Zoë", "price": Decimal("19.90")}, {"order_id": 2, "name": "007", "price": Decimal(5)}]
@@ -162,7 +163,7 @@ def test_the_options_are_checked_and_taken_from_the_parameters() -> None:
 def test_a_read_may_end_inside_any_line_character_or_line_break(encoding: str, monkeypatch: pytest.MonkeyPatch) -> None:
     data = CLEAN.rstrip().replace("\n", "\r\n").encode(encoding)
     for size in range(1, len(data) + 1):
-        monkeypatch.setattr("rota.cli.rows.text._CHUNK", size)
+        monkeypatch.setattr("rota.files.text._CHUNK", size)
         assert [(row.line, row.kwargs) for row in read_rows(BytesIO(data), Signature(bill), ReadOptions())] == [
             (2, CALLS[0]),
             (3, CALLS[1]),
@@ -176,7 +177,7 @@ def test_a_read_may_end_inside_any_line_character_or_line_break(encoding: str, m
 )
 def test_a_bad_byte_in_a_later_read_names_its_line(end: bytes, words: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for size in range(1, 60):
-        monkeypatch.setattr("rota.cli.rows.text._CHUNK", size)
+        monkeypatch.setattr("rota.files.text._CHUNK", size)
         with pytest.raises(ArgumentsError, match=f"line 4 {words}"):
             read(CLEAN.encode() + end)
 

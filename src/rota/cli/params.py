@@ -49,25 +49,6 @@ def comma_separated(values: Iterable[str]) -> list[str]:
     return list(dict.fromkeys(item.strip() for value in values for item in value.split(",") if item.strip()))
 
 
-def format_duration(seconds: float) -> str:
-    """Format a duration in at most two units, for tables.
-
-    >>> format_duration(0.0123), format_duration(4.26), format_duration(75), format_duration(5400), format_duration(200_000)
-    ('12ms', '4.3s', '1m15s', '1h30m', '2d7h')
-    """
-    if seconds < 0.9995:
-        return f"{seconds * 1000:.0f}ms"
-    if seconds < 9.95:
-        return f"{seconds:.1f}s"
-    left = round(seconds)
-    for large, small in (("d", "h"), ("h", "m"), ("m", "s")):
-        if left >= _TIME_UNITS[large]:
-            whole, rest = divmod(left, int(_TIME_UNITS[large]))
-            part = rest // int(_TIME_UNITS[small])
-            return f"{whole}{large}{part}{small}" if part else f"{whole}{large}"
-    return f"{left}s"
-
-
 def memory_size(text: str | int) -> int:
     """Parse a memory size option into bytes.
 

@@ -8,12 +8,9 @@ import re
 from collections.abc import Callable, Container
 from itertools import count
 from pathlib import PurePath
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import msgspec
-
-if TYPE_CHECKING:
-    from rota.codec.converters.converter import Converter
 
 log = logging.getLogger("rota")
 
@@ -24,6 +21,10 @@ _LOCAL = "#/$defs/"
 _ONE = ("items", "additionalProperties", "propertyNames", "not", "contains", "contentSchema", "if", "then", "else")
 _LISTS = ("anyOf", "oneOf", "allOf", "prefixItems")
 _MAPS = ("properties", "patternProperties")
+
+
+class HasSchema(Protocol):
+    def json_schema(self, schemas: Schemas) -> Schema: ...
 
 
 class Schemas:
@@ -37,13 +38,13 @@ class Schemas:
         self, components: dict[str, Schema], *, is_output: bool = False, adjust: Callable[[Schema], Schema] = dict
     ) -> None:
         self.components, self.is_output, self._adjust = components, is_output, adjust
-        self._recursive: dict[Converter, str] = {}
+        self._recursive: dict[HasSchema, str] = {}
 
     def native(self, kind: Any) -> Schema:
         """Return the schema of an annotation that msgspec decodes."""
         return self.adopt(lambda: msgspec.json.schema(kind, schema_hook=_custom))
 
-    def recursive(self, converter: Converter) -> Schema:
+    def recursive(self, converter: HasSchema) -> Schema:
         """Return a reference to the schema of a converter that contains itself."""
         if converter not in self._recursive:
             name = self._recursive[converter] = free_name("Recursive", self.components)

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from rota._utils.ids import new_id
 from rota.codec import Signature, encode_untyped
 from rota.codec.pending import encode_pending, split_payload
+from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
 from rota.rules.limits import Declared
@@ -77,3 +78,11 @@ def _check_limit_keys(task: str, limits: Iterable[Declared], pending: frozenset[
                     f"{task}: {min(read)} cannot be a job's output, because the {kind} of the limit {limit.name} reads it: "
                     f"pass a value, or {instead}"
                 )
+
+
+def by_name(row: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a row as keyword arguments."""
+    for name, value in row.items():
+        if not isinstance(name, str):  # a `DictReader` puts the cells beyond its header under `None`
+            raise ArgumentsError(f"{brief(value)} has the key {brief(name)}: each value needs a parameter's name")
+    return dict(row)

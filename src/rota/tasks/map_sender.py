@@ -6,24 +6,42 @@ import math
 import threading
 from contextlib import suppress
 from contextvars import copy_context
-from typing import Any
+from typing import Any, Protocol
 
-from rota._utils.clock import SECOND, monotonic
+from rota._utils.clock import SECOND, Micros, monotonic
+from rota.codec import Signature
 from rota.errors import ConfigError, StoreUnavailable
-from rota.model import NewJob
+from rota.model import NewJob, State
+from rota.rules.options import Options
 from rota.stores.transactions.scope import ConnectionScope
+from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job
-from rota.tasks.task import BoundTask
 
 _LINGER = 0.05
 """Seconds that a job waits for further ones while the caller reads the iterable."""
 
 
+class MappedTask(Protocol):
+    """The parts of a `Task` that its `map` reads."""
+
+    name: str
+    signature: Signature
+    keep_result: bool
+
+    @property
+    def client(self) -> Enqueuer: ...
+    @property
+    def kept(self) -> frozenset[State]: ...
+    @property
+    def shortest_retention(self) -> Micros: ...
+
+
 class Sender:
     """Between `add` and `flush`, a thread enqueues the jobs, because the caller may be blocked in the iterable."""
 
-    def __init__(self, bound: BoundTask[..., Any]) -> None:
-        self._bound, self._client = bound, bound._task.client
+    def __init__(self, task: MappedTask, options: Options, connection: object) -> None:
+        self._task, self._client = task, task.client
+        self._options, self._connection = options, connection
         self.unsent: dict[int, NewJob] = {}
         """The jobs whose insert has not returned, by the item's position. It may have been committed."""
         self.sent: dict[int, Job[Any]] = {}
@@ -51,8 +69,7 @@ class Sender:
             return None
         self._check_no_transaction()
         if monotonic() >= self._give_up_at:
-            name = self._bound._task.name
-            raise StoreUnavailable(f"{name}.map stopped: the store was unavailable for longer than it keeps jobs")
+            raise StoreUnavailable(f"{self._task.name}.map stopped: the store was unavailable for longer than it keeps jobs")
         try:
             self._send()
         except StoreUnavailable as error:
@@ -77,9 +94,9 @@ class Sender:
     def _send(self) -> None:
         """A repeated insert has the same ids, so it adds no second job unless the first has been deleted."""
         jobs = self.unsent.copy()
-        retention = self._bound._task.shortest_retention / SECOND
+        retention = self._task.shortest_retention / SECOND
         self._give_up_at = min(self._give_up_at, monotonic() + retention)
-        stored = self._client.enqueue(list(jobs.values()), None, (self._bound._task.name, self._bound._options))
+        stored = self._client.enqueue(list(jobs.values()), None, (self._task.name, self._options))
         self.sent.update(zip(jobs, stored, strict=True))
         for position in jobs:
             del self.unsent[position]
@@ -88,7 +105,7 @@ class Sender:
     def _check_no_transaction(self) -> None:
         client = self._client
         if (
-            self._bound._connection is not None
+            self._connection is not None
             or ConnectionScope.of(client) is not None
             or (not client.app.eager and client.defers_jobs())
         ):

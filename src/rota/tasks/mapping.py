@@ -17,13 +17,12 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError, StoreUnavailable, WaitTimeout
 from rota.model import JobRow, State, Transition
 from rota.model.states import WAITING
-from rota.rules.options import check_flag
+from rota.rules.options import Options, check_flag
 from rota.tasks.current_job import attempt_of, running_job
 from rota.tasks.job import Job, not_found
 from rota.tasks.map_items import Item, Items
-from rota.tasks.map_sender import Sender
-from rota.tasks.row_calls import RowCalls
-from rota.tasks.task import BoundTask
+from rota.tasks.map_sender import MappedTask, Sender
+from rota.tasks.row_calls import NewJobOf, RowCalls
 
 log = logging.getLogger("rota")
 
@@ -135,7 +134,10 @@ class Delay:
 class Map:
     """One call of `map` or `amap`. `_send`, `_poll` and `close` block, so `apairs` runs them in a thread."""
 
-    bound: BoundTask[..., Any]
+    task: MappedTask
+    options: Options
+    connection: object
+    new_job: NewJobOf
     iterables: Sequence[Any]
     _: KW_ONLY
     kwargs: Mapping[str, Any] | None
@@ -147,11 +149,11 @@ class Map:
     _is_unused = False
 
     def __post_init__(self) -> None:
-        self._task = task = self.bound._task
+        task = self.task
         self._items = Items(task.name, self.iterables)
-        self._sender = Sender(self.bound)
+        self._sender = Sender(task, self.options, self.connection)
         self._check()
-        self._calls = RowCalls(self.bound, self.kwargs)
+        self._calls = RowCalls(task.name, task.signature, self.new_job, self.kwargs)
         self._seconds = math.inf if self.timeout is None else to_duration(self.timeout, "timeout") / SECOND
         self._window, self._delay = Window(self.buffersize, self.ordered), Delay(task.name)
         self._bar = ProgressBar(task.name, self._items.total) if self.progress else None
@@ -159,7 +161,7 @@ class Map:
 
     def __del__(self) -> None:
         if self._is_unused:
-            log.warning("%s.map was never iterated, so it enqueued nothing: loop over it, or use enqueue_many", self._task.name)
+            log.warning("%s.map was never iterated, so it enqueued nothing: loop over it, or use enqueue_many", self.task.name)
 
     def pairs(self) -> Generator[Pair, None, None]:
         self._start()
@@ -176,7 +178,7 @@ class Map:
         import asyncio  # a worker imports this module, and may have no async task
 
         self._start()
-        in_thread = self._task.client.in_thread
+        in_thread = self.task.client.in_thread
         working: asyncio.Future[None] | None = None
         try:
             while self._has_more() or self._window:
@@ -198,21 +200,21 @@ class Map:
         if self._bar is not None:
             self._bar.close()
         ids = [job.id for jobs in (self._sender.unsent, self._sender.sent) for job in jobs.values()]
-        if ids and not self._task.client.app.eager:
+        if ids and not self.task.client.app.eager:
             try:
-                self._task.client.change(Transition.CANCEL, ids, only=WAITING)
+                self.task.client.change(Transition.CANCEL, ids, only=WAITING)
             except RotaError as error:
-                log.warning("up to %d jobs of %s.map were not cancelled, and will run: %s", len(ids), self._task.name, error)
+                log.warning("up to %d jobs of %s.map were not cancelled, and will run: %s", len(ids), self.task.name, error)
 
     def _check(self) -> None:
-        task, app = self._task, self._task.client.app
+        task, app = self.task, self.task.client.app
         for name in ("ordered", "return_exceptions", "progress"):
             check_flag(name, getattr(self, name))
         if type(self.buffersize) is not int or self.buffersize < 1:
             raise ConfigError(f"buffersize={brief(self.buffersize)}: pass a whole number from 1 up")
         if not isinstance(self.kwargs, Mapping | None):
             raise ConfigError(f"kwargs={brief(self.kwargs)}: pass a dict of the arguments that all items share")
-        if self.bound._options.key is not None:
+        if self.options.key is not None:
             raise ConfigError(f"with one key, all items of {task.name}.map would be one job: omit key")
         if not task.keep_result and not task.signature.returns_none():
             raise ConfigError(f"{task.name}.map yields results: declare the task with keep_result=True, or with `-> None`")
@@ -246,7 +248,7 @@ class Map:
 
     def _send(self) -> None:
         if error := self._sender.flush():
-            self._pace.outage(self._task.name, error)
+            self._pace.outage(self.task.name, error)
 
     def _poll(self) -> None:
         began, window = monotonic(), self._window
@@ -254,14 +256,14 @@ class Map:
         try:
             self._collect()
         except StoreUnavailable as error:  # the jobs are safe, so wait for the store
-            self._pace.outage(self._task.name, error)
+            self._pace.outage(self.task.name, error)
         if self._bar is not None:
             total = window.read if self._items.has_ended else None
             self._bar.update(window.read - window.unfinished, window.failed, total, self._delay.note)
         if not window.unfinished:
             return
         if window.next_ready() is None and began >= self._pace.deadline:
-            problem = f"{window.unfinished} jobs of {self._task.name}.map were unfinished after {self._seconds:g} s"
+            problem = f"{window.unfinished} jobs of {self.task.name}.map were unfinished after {self._seconds:g} s"
             raise WaitTimeout(f"{problem}: {self._delay.note}" if self._delay.note else problem)
         if self._caller is not None:  # lets the worker warn about a deadlock
             self._caller.note_wait()
@@ -269,7 +271,7 @@ class Map:
 
     def _collect(self) -> None:
         """Move the outcomes of finished jobs to the window, in one read."""
-        client, jobs = self._task.client, self._sender.sent
+        client, jobs = self.task.client, self._sender.sent
         if client.app.eager:
             rows = {job.id: job.row for job in jobs.values()}
         else:
@@ -287,7 +289,7 @@ class Map:
     def _outcome(self, job: Job[Any], row: JobRow | None) -> tuple[Any, RotaError | None]:
         if row is None:
             return None, not_found(job.id)
-        if row.state is State.SUCCEEDED and not self._task.keep_result:
+        if row.state is State.SUCCEEDED and not self.task.keep_result:
             return None, None
         try:
             return Job(job._client, job.id, row).result(), None

@@ -16,11 +16,11 @@ from rota.rules.intervals import Every
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
 from rota.rules.schedule_options import with_given
 from rota.rules.schedules import timing_of
-from rota.tasks.calls import job_with_outputs
+from rota.tasks.calls import by_name, job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
 from rota.tasks.store_boundary import checked_after
-from rota.tasks.task import Calls, Configurable, by_name, check_schedule_options, each_call
+from rota.tasks.task import Calls, Configurable, check_schedule_options, each_call
 
 
 @hint_attributes("task")

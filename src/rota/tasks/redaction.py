@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import lru_cache
 from types import UnionType
-from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
 from msgspec.structs import replace
 
@@ -18,8 +18,9 @@ from rota.codec.previews import OPEN, Cut, closed
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.rules.explain import Explanation
+from rota.rules.limits import Declared
 from rota.rules.search import Hidden
-from rota.tasks.task import Task
+from rota.tasks.fairness import FairKey
 
 SECRET_WORDS = (
     *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
@@ -39,6 +40,17 @@ _ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
 _HEADER_NAME = re.compile(r"[\w-]{1,64}")
 
 
+class DeclaredTask(Protocol):
+    """The parts of a `Task` that show where its secrets are."""
+
+    @property
+    def function(self) -> Callable[..., Any]: ...
+    @property
+    def limits(self) -> tuple[Declared, ...]: ...
+    @property
+    def fair(self) -> FairKey | None: ...
+
+
 class Redactor:
     """Redacts the value of every key in which a secret word ends a word. Case and punctuation are ignored.
 
@@ -48,7 +60,7 @@ class Redactor:
     {'max_tokens': 9, 'token': '[redacted]', 'headers': [['Cookie', '[redacted]']]}
     """
 
-    def __init__(self, tasks: Mapping[str, Task[..., Any, Any]] | None = None, words: Iterable[str] = ()) -> None:
+    def __init__(self, tasks: Mapping[str, DeclaredTask] | None = None, words: Iterable[str] = ()) -> None:
         self._tasks = {} if tasks is None else tasks
         self._words = [_letters(word) for word in (*SECRET_WORDS, *words)]
         self.has_own_words = len(self._words) > len(SECRET_WORDS)

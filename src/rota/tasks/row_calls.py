@@ -10,6 +10,7 @@ from functools import cache, cached_property, lru_cache
 from inspect import Parameter
 from typing import Any
 
+from rota.codec import Signature
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType, Spelling
 from rota.codec.row_fields import Field, Record, field_named, parameter_field, record_of
@@ -17,11 +18,13 @@ from rota.codec.subclasses import as_builtin
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
 from rota.model import NewJob
-from rota.tasks.task import BoundTask, by_name
+from rota.tasks.calls import by_name
 
 log = logging.getLogger("rota")
 
 _POSITIONAL = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+NewJobOf = Callable[[tuple[Any, ...], dict[str, Any]], NewJob]
+"""Builds the job for these positional and keyword arguments."""
 
 
 class TableRow(dict[str, Any]):
@@ -31,8 +34,8 @@ class TableRow(dict[str, Any]):
 class RowCalls:
     """Serves one `enqueue_many` or `map`. Every job also gets the `constants`."""
 
-    def __init__(self, bound: BoundTask[..., Any], constants: Mapping[str, Any] | None = None) -> None:
-        self._bound, self._signature = bound, bound._task.signature
+    def __init__(self, task: str, signature: Signature, new_job: NewJobOf, constants: Mapping[str, Any] | None = None) -> None:
+        self._task, self._signature, self._new_job = task, signature, new_job
         self._constants = by_name(constants or {})
         self._cell_type = cache(self._cell_type_of)
         self._plan = cache(self._plan_for)
@@ -93,7 +96,7 @@ class RowCalls:
             could_be_row, must_decide = not self._has_warned and bool(self._named_by(tuple(item))), any(fits) and all(fits)
         else:
             could_be_row, must_decide = len(item) > 1 and self._signature.parameter_at(len(item) - 1) is not None, False
-        subject = f"the argument {first} of {self._bound._task.name}"
+        subject = f"the argument {first} of {self._task}"
         if must_decide:
             raise ArgumentsError(f"the dict could be {subject}, or all its arguments by name: annotate {first}")
         if could_be_row and not self._has_warned:
@@ -127,7 +130,7 @@ class RowCalls:
     def _job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         if both := self._constants.keys() & kwargs.keys():
             raise ArgumentsError(f"{min(both)} is in the row and in kwargs: remove one of them")
-        return self._bound._new_job(args, self._constants | kwargs)
+        return self._new_job(args, self._constants | kwargs)
 
     def _plan_for(self, columns: tuple[str, ...]) -> tuple[Record | None, list[str]]:
         """Return the record that these columns fill, if any, and the name for each column."""

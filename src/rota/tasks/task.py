@@ -254,7 +254,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         {1: 10, 2: 20}
         """
         options = {"ordered": ordered, "return_exceptions": return_exceptions, "progress": progress}
-        call = mapping.Map(self, iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
+        call = self._map(iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
         return MapResults(call.pairs())
 
     @overload
@@ -291,7 +291,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     ) -> AsyncMapResults[R | RotaError]:
         """Async version of `map`, for `async for`. In an `async with` block, a `break` cancels the other jobs at once."""
         options = {"ordered": ordered, "return_exceptions": return_exceptions, "progress": progress}
-        call = mapping.Map(self, iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
+        call = self._map(iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
         return AsyncMapResults(call.apairs())
 
     def schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
@@ -356,8 +356,11 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         job = new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
         return task._completed(job, args, kwargs)
 
+    def _map(self, iterables: Sequence[Any], **settings: Any) -> mapping.Map:
+        return mapping.Map(self._task, self._options, self._connection, self._new_job, iterables, **settings)
+
     def _new_jobs(self, calls: Calls) -> Iterator[NewJob]:
-        rows = cache(lambda: row_calls.RowCalls(self))
+        rows = cache(lambda: row_calls.RowCalls(self._task.name, self._task.signature, self._new_job))
         return each_call(calls, lambda args: self._new_job(args, {}), lambda row: rows().for_row(row))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
@@ -576,14 +579,6 @@ def each_call(
             yield new(args) if type(args) is tuple else for_row(args) if isinstance(args, Mapping) else new(tuple(args))
         except ArgumentsError as error:
             raise type(error)(f"call {number}: {error}") from error.__cause__
-
-
-def by_name(row: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a row as keyword arguments."""
-    for name, value in row.items():
-        if not isinstance(name, str):  # a `DictReader` puts the cells beyond its header under `None`
-            raise ArgumentsError(f"{brief(value)} has the key {brief(name)}: each value needs a parameter's name")
-    return dict(row)
 
 
 def check_schedule_options(task: str, options: Options, given: Set[str]) -> None:

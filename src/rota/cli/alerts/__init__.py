@@ -1,1 +1,1 @@
-"""`rota check --watch`: repeats the health check and sends alerts."""
+"""The options and the command of `rota check --watch`."""

@@ -17,18 +17,17 @@ from typing import NoReturn
 import click
 
 from rota._utils.clock import SECOND, monotonic
+from rota._utils.formats import format_duration, plural
 from rota._utils.os_signals import TERMINATE
+from rota.alerts.messages import Message, compose, compose_test
+from rota.alerts.state_file import StateFile, default_path
+from rota.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
+from rota.alerts.watcher import Watcher, location
 from rota.app import Rota
-from rota.cli.alerts.messages import Message, compose, compose_test
 from rota.cli.alerts.options import AlertOptions
-from rota.cli.alerts.state_file import StateFile, default_path
-from rota.cli.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
-from rota.cli.alerts.watcher import Watcher, location
 from rota.cli.loader.options import open_app, open_stores
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
 from rota.cli.output.log_setup import worker_logging
-from rota.cli.params import format_duration
 from rota.rules.alerts import Policy
 from rota.rules.health import Problem, Severity
 

@@ -8,6 +8,7 @@ from typing import Any
 import click
 from msgspec.structs import replace
 
+from rota._utils.formats import plural
 from rota.admin.jobs import Guard
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -16,11 +17,10 @@ from rota.cli.backfill.runs import Run
 from rota.cli.backfill.source import Source, snapshot
 from rota.cli.interrupts import interruptible
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
 from rota.cli.output.progress import progress
-from rota.cli.rows import ReadOptions
 from rota.codec.json_values import encode_json
+from rota.files import ReadOptions
 from rota.model import State
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.task import Task

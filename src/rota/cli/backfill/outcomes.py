@@ -18,11 +18,11 @@ from rota.cli.backfill.source import Source
 from rota.cli.commands.jobs.wait import lacks_result
 from rota.cli.output.console import echo
 from rota.cli.output.csv import write_csv, write_json_lines
-from rota.cli.rows import Row, Rows
-from rota.cli.rows.columns import targets_of
-from rota.cli.rows.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_options
 from rota.codec.row_fields import fold
 from rota.errors import StoreUnavailable
+from rota.files import Row, Rows
+from rota.files.columns import targets_of
+from rota.files.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_options
 from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload

@@ -13,11 +13,11 @@ from typing import Any, BinaryIO, cast
 
 import click
 
+from rota._utils.formats import plural
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
-from rota.cli.rows import ReadOptions, Row, Rows, read_rows
-from rota.cli.rows.written import is_listing
 from rota.errors import ArgumentsError
+from rota.files import ReadOptions, Row, Rows, read_rows
+from rota.files.written import is_listing
 from rota.model import NewJob
 from rota.tasks.limits import LimitRegistry
 from rota.tasks.task import BoundTask

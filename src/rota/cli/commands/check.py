@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.formats import elapsed, plural
 from rota.admin.queues import Queue
 from rota.admin.records import Record, problems_record, queue_record
 from rota.app import Rota
@@ -16,7 +17,6 @@ from rota.app.named_stores import read_each
 from rota.cli.alerts.options import AlertOptions, alert_options
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, open_stores, store_option
 from rota.cli.output.console import echo, styled
-from rota.cli.output.humanize import elapsed, plural
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import wrap_text
 from rota.cli.params import duration, wait_limits

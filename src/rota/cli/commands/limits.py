@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.limits import change_key_size, list_limits
 from rota.admin.records import limit_record
@@ -12,7 +13,6 @@ from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
-from rota.cli.output.humanize import elapsed
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.rules.limit_status import LimitStatus

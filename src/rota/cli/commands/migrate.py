@@ -8,12 +8,12 @@ from contextlib import contextmanager
 
 import click
 
+from rota._utils.formats import plural
 from rota.admin.records import migrations_record
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, has_tables, open_app
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
 from rota.errors import RotaError
 from rota.model import Migration

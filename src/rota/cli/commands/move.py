@@ -7,13 +7,14 @@ from contextlib import contextmanager
 
 import click
 
+from rota._utils.formats import plural
 from rota.admin import transfer
 from rota.admin.records import Record, iso_timestamp
 from rota.admin.transfer import Stage, TransferResult
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import format_state_counts, plural
+from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import write_json
 from rota.cli.output.progress import progress
 from rota.codec.text import visible

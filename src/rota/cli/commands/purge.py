@@ -9,6 +9,7 @@ from contextlib import ExitStack, suppress
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.formats import plural
 from rota.admin import jobs, retention
 from rota.admin.jobs import BATCH_SIZE
 from rota.app import Rota
@@ -16,7 +17,7 @@ from rota.cli.audit import recording
 from rota.cli.interrupts import interruptible
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import format_state_counts, plural
+from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import write_json
 from rota.cli.output.progress import ShowProgress, progress
 from rota.cli.params import duration

@@ -8,13 +8,14 @@ from datetime import datetime
 import click
 
 from rota._utils.clock import Micros, to_datetime
+from rota._utils.formats import elapsed
 from rota.admin.queues import Queue
 from rota.admin.records import queue_record
 from rota.app import Rota
 from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import elapsed, state_cells
+from rota.cli.output.humanize import state_cells
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration, timestamp

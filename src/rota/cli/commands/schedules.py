@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.formats import elapsed
 from rota.admin.audit import pauses_by, schedule_subject
 from rota.admin.records import enqueued_record, iso_timestamp, schedule_record
 from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text, timing_warning
@@ -18,7 +19,6 @@ from rota.cli.audit import audit
 from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import elapsed
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration

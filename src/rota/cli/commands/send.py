@@ -14,17 +14,18 @@ from rota.admin.records import enqueued_record
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.backfill.command import send_rows
+from rota.cli.backfill.options import read_options
 from rota.cli.backfill.runs import Run
 from rota.cli.commands.jobs.wait import exit_with_outcome
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
-from rota.cli.rows import ReadOptions, read_options
 from rota.codec import Signature, encode_untyped
 from rota.codec.json_values import encode_json
 from rota.codec.typed_json import RefusedJson
 from rota.errors import ArgumentsError
+from rota.files import ReadOptions
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.job import Job
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.formats import format_duration
 from rota.admin import Histogram, Summary
 from rota.admin.history import GroupBy
 from rota.admin.records import Record, iso_timestamp, to_seconds
 from rota.cli.output.console import echo
 from rota.cli.output.tables import Cell, Column, Row, name_column, write_table
-from rota.cli.params import format_duration
 
 _PERCENTILES = (50, 95, 99)
 

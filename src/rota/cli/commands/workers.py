@@ -7,12 +7,13 @@ from collections.abc import Sequence
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.formats import elapsed, plural
 from rota._utils.usage import format_size
 from rota.admin.calls import running_jobs
 from rota.admin.records import decode_payload, job_record, worker_record
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
-from rota.cli.output.humanize import elapsed, plural, short_id
+from rota.cli.output.humanize import short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.model import Filter, JobRow, State, WorkerRow

@@ -1,12 +1,12 @@
-"""Human-readable formatting of states, times and counts."""
+"""Human-readable formatting of jobs and their states."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import Micros
+from rota._utils.formats import elapsed, plural
 from rota.cli.output.tables import Cell, screen_width
-from rota.cli.params import format_duration
 from rota.model import JobRow, State
 from rota.rules.prefetch import is_starting
 
@@ -36,11 +36,6 @@ def job_timing(row: JobRow, now: Micros) -> str:
     return f"for {elapsed(row.due, now)}"
 
 
-def elapsed(earlier: Micros, later: Micros) -> str:
-    """Format the time between two timestamps. A negative difference, from clock skew, counts as zero."""
-    return format_duration(max(0, later - earlier) / SECOND)
-
-
 def state_cells(counts: Mapping[State, int]) -> dict[str, Cell | str]:
     """Return a table cell for each state's job count."""
     return {state: Cell(str(counts[state]), COLOURS[state]) if counts.get(state) else "-" for state in State}
@@ -50,15 +45,6 @@ def short_id(id: str) -> str:
     """Return a job's id, or on a narrow terminal its last group, which every command also accepts."""
     width = screen_width()
     return id.rpartition("-")[2] if width is not None and width < _NARROW else id
-
-
-def plural(number: int, noun: str = "job") -> str:
-    """Format a count with its noun.
-
-    >>> plural(1), plural(2)
-    ('1 job', '2 jobs')
-    """
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def format_state_counts(counts: Mapping[State, int]) -> str:

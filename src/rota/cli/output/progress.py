@@ -6,8 +6,8 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 
+from rota._utils.formats import plural
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
 
 _PLAIN_UPDATES = 10
 """Number of lines printed per phase when stderr is not a terminal."""

@@ -3,33 +3,43 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
 from msgspec.structs import replace
 
 from rota.codec.pending import readable_payload
-from rota.model import Failed, Outcome, Snoozed, State, Succeeded
+from rota.execution.logs.capture import AttemptLog
+from rota.model import Claimed, Failed, Outcome, Snoozed, State, Succeeded
 from rota.model.calls import CallRecord
 from rota.model.logs import LogRow
 from rota.rules.job_logs import Entry, encode_entries, keeps_log, last_entries, record_entry
 from rota.rules.outcomes import is_retained
 from rota.tasks.log_masking import masked, occurring, secrets_in
 from rota.tasks.redaction import Redactor
-
-if TYPE_CHECKING:
-    from rota.execution.attempt import Attempt
+from rota.tasks.task import Task
 
 _COPY_BYTES = 2_000_000
 """How much of a call's log is copied to its items, all together."""
 _COPIED_IDS = 10
 
-Rows = list[tuple["Attempt", LogRow]]
+
+class Item(Protocol):
+    """The parts of an item's attempt that its rows need."""
+
+    job: Claimed
+    task: Task[..., Any, Any]
+    worker: str
+    log: AttemptLog | None
+    progress: str | None
+
+
+Rows = list[tuple[Item, LogRow]]
 
 
 class CallLog:
     """Belongs to the attempt that leads a call, which the methods take as `first`, and outlasts the call."""
 
-    def __init__(self, first: Attempt, others: Sequence[Attempt]) -> None:
+    def __init__(self, first: Item, others: Sequence[Item]) -> None:
         self._others = list(others)
         self._record = CallRecord(first.job.id, first.job.claim, 1 + len(others))
         self._ids = tuple(sorted(each.job.id for each in (first, *others)))
@@ -37,18 +47,18 @@ class CallLog:
         self.size = self._record.size
         self.progress: str | None = None
         """The last progress that was stored."""
-        self.outcomes: list[tuple[Attempt, Outcome]] | None = None
+        self.outcomes: Sequence[tuple[Item, Outcome]] | None = None
         """Those of the other items, from the end of the call until it is saved."""
 
-    def at_start(self, first: Attempt) -> Rows:
+    def at_start(self, first: Item) -> Rows:
         """Return the leader's row, and for each other item a small one that refers to it."""
         reference = _data(self._record)
         return [self.running(first, []), *(_row(each, reference) for each in self._others)]
 
-    def running(self, first: Attempt, entries: list[Entry]) -> tuple[Attempt, LogRow]:
+    def running(self, first: Item, entries: list[Entry]) -> tuple[Item, LogRow]:
         return _row(first, _data(replace(self._record, items=self._ids), self._masked(first, entries)))
 
-    def at_end(self, first: Attempt, outcome: Outcome, kept: frozenset[State]) -> Rows:
+    def at_end(self, first: Item, outcome: Outcome, kept: frozenset[State]) -> Rows:
         """Return the rows that change. An item that did not succeed gets a copy, because its leader may be pruned first."""
         ended = [each for each in [(first, outcome), *(self.outcomes or ())] if is_retained(each[1], kept)]
         log, progress = first.log, first.progress or self.progress
@@ -72,7 +82,7 @@ class CallLog:
         copy = _data(replace(whole, items=self._ids[:_COPIED_IDS]), last_entries(entries, _COPY_BYTES // max(1, len(copies))))
         return rows + [_row(item, copy) for item, _ in copies if item is not holder and item is not first]
 
-    def _masked(self, first: Attempt, entries: list[Entry], results: Sequence[str] = ()) -> list[Entry]:
+    def _masked(self, first: Item, entries: list[Entry], results: Sequence[str] = ()) -> list[Entry]:
         """Hide the secrets of all items now: a reader cannot know those of an item that has been deleted or edited."""
         if not entries:
             return entries
@@ -91,5 +101,5 @@ def _data(record: CallRecord, entries: Sequence[Entry] = ()) -> str:
     return encode_entries([record_entry(record), *entries])
 
 
-def _row(item: Attempt, data: str) -> tuple[Attempt, LogRow]:
+def _row(item: Item, data: str) -> tuple[Item, LogRow]:
     return item, LogRow(item.job.id, item.job.claim, item.job.attempt, data)

@@ -8,6 +8,7 @@ from typing import Any
 
 from rota.codec import message_of
 from rota.execution.attempt import Attempt
+from rota.execution.logs.batch_calls import Item
 from rota.model import Outcome
 from rota.model.logs import LogRow
 from rota.rules.job_logs import encode_entries, keeps_log
@@ -21,7 +22,7 @@ log = logging.getLogger("rota")
 _BATCH_CHARACTERS = 1_000_000
 """A request ends with the log that brings it to this size."""
 
-_Change = tuple[Attempt, LogRow]
+_Change = tuple[Item, LogRow]
 
 
 def uses_logs(tasks: Collection[Task[..., Any, Any]]) -> bool:

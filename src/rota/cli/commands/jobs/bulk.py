@@ -11,6 +11,7 @@ from functools import partial
 
 import click
 
+from rota._utils.formats import plural
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change, enqueued_by
 from rota.admin.counts import all_counts
@@ -23,7 +24,7 @@ from rota.cli.audit import recording
 from rota.cli.interrupts import interruptible
 from rota.cli.loader.options import current_time
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import format_state_counts, plural
+from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import write_json
 from rota.codec.text import one_line, visible
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from rota._utils.formats import plural
 from rota.admin.followers import cancelled_followers
 from rota.admin.records import step_record
 from rota.admin.retry_plan import RetryPlan, retry_plan
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import confirm
 from rota.cli.output.console import echo
-from rota.cli.output.humanize import plural
 from rota.cli.output.json import write_json
 from rota.model import JobRow, State
 

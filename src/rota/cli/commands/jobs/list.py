@@ -10,6 +10,7 @@ import click
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.formats import elapsed, format_duration, plural
 from rota.admin.audit import records_of_job
 from rota.admin.calls import last_call
 from rota.admin.jobs import find, where
@@ -43,10 +44,9 @@ from rota.cli.commands.jobs.wait import wait
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
 from rota.cli.output.csv import write_csv
-from rota.cli.output.humanize import COLOURS, elapsed, job_timing, plural, short_id
+from rota.cli.output.humanize import COLOURS, job_timing, short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
-from rota.cli.params import format_duration
 from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
 from rota.codec.text import show as preview

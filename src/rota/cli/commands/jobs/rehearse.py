@@ -13,10 +13,10 @@ from typing import IO
 import click
 from msgspec.structs import asdict
 
+from rota._utils.formats import plural
 from rota.app import Rota
 from rota.cli.loader.options import app_options, load_app, require_store
 from rota.cli.output.console import echo, styled
-from rota.cli.output.humanize import plural
 from rota.cli.output.progress import progress
 from rota.cli.output.tables import Column, wrap_text, write_table
 from rota.cli.repeats import Repeatable

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from rota._utils.clock import to_datetime
+from rota._utils.formats import elapsed, plural
 from rota.cli.commands import limits, workers
 from rota.cli.commands.queues import queue_cells, queue_columns
 from rota.cli.commands.top.snapshot import Rates, Snapshot
 from rota.cli.output.console import Styled, styled
-from rota.cli.output.humanize import elapsed, plural
 from rota.cli.output.tables import Cell, Column, Row, ellipsis, name_column, select_columns, table_lines
 from rota.codec.text import clean, visible
 from rota.model import State

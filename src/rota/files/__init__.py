@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import BinaryIO
 
-from rota.cli.rows.columns import targets_of
-from rota.cli.rows.delimited import DelimitedRows
-from rota.cli.rows.json_lines import JsonRows
-from rota.cli.rows.options import ReadOptions, read_options
-from rota.cli.rows.row import Row, Rows
-from rota.cli.rows.text import TextFile
 from rota.codec import Signature
 from rota.errors import ArgumentsError
+from rota.files.columns import targets_of
+from rota.files.delimited import DelimitedRows
+from rota.files.json_lines import JsonRows
+from rota.files.options import ReadOptions
+from rota.files.row import Row, Rows
+from rota.files.text import TextFile
 
-__all__ = ["ReadOptions", "Row", "Rows", "read_options", "read_rows"]
+__all__ = ["ReadOptions", "Row", "Rows", "read_rows"]
 
 _COMMENTS = ("#", "//", "```")
 

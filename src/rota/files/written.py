@@ -6,11 +6,11 @@ import shlex
 from collections.abc import Collection, Container, Sequence
 from functools import lru_cache
 
-from rota.cli.rows.columns import targets_of
-from rota.cli.rows.options import ReadOptions
 from rota.codec import Signature
 from rota.codec.row_fields import fold
 from rota.errors import ArgumentsError
+from rota.files.columns import targets_of
+from rota.files.options import ReadOptions
 from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
 
 OUTCOME = ("status", "result", "error", "job_id")

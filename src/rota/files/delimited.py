@@ -9,17 +9,17 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
-from rota.cli.output.csv import uncell
-from rota.cli.rows.columns import Target, best_target, listed
-from rota.cli.rows.options import ReadOptions
-from rota.cli.rows.quoting import NULL, Cells
-from rota.cli.rows.row import Row
-from rota.cli.rows.text import MAX_LINE, TextFile
-from rota.cli.rows.written import INEXACT, READ_WITH, added_columns, check_not_redacted, has_options, is_listing
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
+from rota.files.columns import Target, best_target, listed
+from rota.files.formulas import uncell
+from rota.files.options import ReadOptions
+from rota.files.quoting import NULL, Cells
+from rota.files.row import Row
+from rota.files.text import MAX_LINE, TextFile
+from rota.files.written import INEXACT, READ_WITH, added_columns, check_not_redacted, has_options, is_listing
 
 _DELIMITERS = ",;\t|"
 _HEADER_WITHIN = 50

@@ -11,16 +11,16 @@ from typing import Any
 from msgspec import MsgspecError, Raw
 from msgspec.json import Decoder
 
-from rota.cli.rows.columns import Target, best_target, listed
-from rota.cli.rows.options import ReadOptions
-from rota.cli.rows.row import Row
-from rota.cli.rows.text import TextFile
-from rota.cli.rows.written import check_not_redacted
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType, warn_once
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
+from rota.files.columns import Target, best_target, listed
+from rota.files.options import ReadOptions
+from rota.files.row import Row
+from rota.files.text import TextFile
+from rota.files.written import check_not_redacted
 
 _MAX_KEYS = 10_000
 _RAW = Decoder(dict[str, Raw])

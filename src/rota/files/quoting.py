@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from rota.cli.rows.text import MAX_LINE
+from rota.files.text import MAX_LINE
 
 QUOTINGS = ("csv", "none", "backslash")
 

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from rota._utils.clock import Micros, machine_now
 from rota._utils.redaction import has_password_setting
+from rota.alerts.messages import Message
+from rota.alerts.state_file import StateFile
+from rota.alerts.targets import DeliveryFailed, Ping, Target
 from rota.app import Rota
 from rota.app.named_stores import read_each
-from rota.cli.alerts.messages import Message
-from rota.cli.alerts.state_file import StateFile
-from rota.cli.alerts.targets import DeliveryFailed, Ping, Target
 from rota.codec.text import one_line
 from rota.errors import RotaError, StoreError
 from rota.rules.alerts import Changes, Policy, evaluate, split_first, still_deliverable

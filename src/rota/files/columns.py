@@ -8,9 +8,6 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, get_args, is_typeddict
 
-from rota.cli.output.csv import as_text
-from rota.cli.rows.options import ReadOptions
-from rota.cli.rows.row import Row
 from rota.codec import Signature
 from rota.codec.cell_numbers import Numbers
 from rota.codec.cells import OMIT, CellType
@@ -18,6 +15,9 @@ from rota.codec.row_fields import Field, Record, field_named, fold, parameter_fi
 from rota.codec.text import one_line
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
+from rota.files.formulas import as_text
+from rota.files.options import ReadOptions
+from rota.files.row import Row
 
 
 class Target:

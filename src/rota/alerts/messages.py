@@ -9,7 +9,7 @@ from typing import Literal
 from urllib.parse import quote
 
 from rota._utils.clock import Micros, to_datetime
-from rota.cli.output.humanize import elapsed, plural
+from rota._utils.formats import elapsed, plural
 from rota.codec.text import one_line
 from rota.rules.alerts import Alert, Changes, Finding
 from rota.rules.health import Severity

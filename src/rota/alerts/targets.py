@@ -8,7 +8,7 @@ from hashlib import sha256
 from typing import Any, cast
 from urllib.parse import quote, unquote, urlsplit
 
-from rota.cli.alerts.messages import Message
+from rota.alerts.messages import Message
 from rota.codec.text import one_line
 from rota.errors import ConfigError, DriverMissing
 

@@ -1,0 +1,1 @@
+"""Repeats the health check, and sends its problems to chat services and pagers. `rota check --watch` runs it."""
