@@ -1,4 +1,4 @@
-"""Keeps the state of Celery tasks true when their jobs are changed. It needs neither Celery nor the application.
+"""Keeps the state of Celery tasks correct when their jobs are changed. It needs neither Celery nor the application.
 
 Only the application can reach its result backend. So a cancellation or deletion leaves a notice, which one of the application's
 workers reports (`rota.celery.reporter`), and a retry that would corrupt the state is refused.

@@ -1,4 +1,4 @@
-"""What a change of jobs would do besides the obvious, for its confirmation."""
+"""The side effects that a change of jobs would have, for its confirmation."""
 
 from __future__ import annotations
 

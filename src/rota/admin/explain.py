@@ -32,7 +32,7 @@ from rota.tasks.limits import LimitRegistry
 _MAX_SCANNED = 1_000
 """The most jobs of one queue or task that an explanation scans."""
 _PASSED_OVER_AFTER: Micros = 10 * SECOND
-"""How long a job must have waited beside a free slot before other queues are named as the cause."""
+"""How long a job must have waited despite a free slot before other queues are named as the cause."""
 
 
 def explanation(

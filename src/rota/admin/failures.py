@@ -102,7 +102,7 @@ def read_retrying(store: Store) -> list[FailedJob]:
 
 
 def read_failures(store: Store, retrying: list[FailedJob] | None) -> FailingJobs:
-    """Read the most recently failed jobs. A job of `retrying` that has failed for good meanwhile is counted once."""
+    """Read the most recently failed jobs. A job of `retrying` that has failed permanently meanwhile is counted once."""
     failed = extended(store).failures(_limit(store) + 1)
     ids = {job.id for job in failed}
     return FailingJobs(failed, retrying and [job for job in retrying if job.id not in ids], _limit(store))

@@ -52,7 +52,7 @@ def usual_activity(store: Store) -> dict[str, Activity]:
 
 
 class _Search:
-    """One search. Each cached property reads the store at most once, and only if a cheaper read leaves a suspect."""
+    """One search. Each cached property reads the store at most once, and only if a cheaper read found a candidate."""
 
     def __init__(self, store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> None:
         self._store, self._counts, self._tasks, self._now = store, counts, tasks, now

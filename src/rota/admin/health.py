@@ -89,7 +89,7 @@ def check(
     """Return the problems that `rota.rules.health` finds. A `max_pause` of `None` disables that check.
 
     Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
-    A `long_lived` process may have missed a deploy, so the workers' schedules take the place of those in its `registry`.
+    A `long_lived` process may have missed a deploy, so the workers' schedules replace those in its `registry`.
     """
     health = store.vitals()
     if StoreWarning.DISK_FULL not in ignore and (full := extended(store).full_disk()):

@@ -114,7 +114,7 @@ def _usual(store: Store, task: str, totals: Mapping[str, Activity], now: Micros)
 
 
 def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micros) -> set[str]:
-    """Return the tasks with a scheduled run that has failed permanently, and that no success has made up for."""
+    """Return the tasks with a scheduled run that has failed permanently, and that has not succeeded since."""
     view = previews(store)
     latest = [each.failed[0].id for each in tasks if each.failed and each.failed[0].failed_at > each.last_success]
     found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if schedule_of(whole_call(view, job).context)}
@@ -127,7 +127,7 @@ def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micr
             if health.activity(RECENT).failed and (row.last_at or 0) > health.last_success:
                 found.add(row.task)
         elif schedules[row.task] > 1 and not set(runs).isdisjoint(job.id for job in health.failed):
-            # The success of one schedule does not make up for another. A run that is missing has been pruned.
+            # The success of one schedule does not count for another. A run that is missing has been pruned.
             states = {job.id: job.state for job in view.get(runs)}
             if next((states.get(id) for id in runs if id not in states or states[id].final), None) is State.FAILED:
                 found.add(row.task)

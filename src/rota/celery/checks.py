@@ -108,7 +108,7 @@ def differences(celery: Any) -> Iterator[str]:
 
 
 def pool_differences(celery: Any, pool: str, autoscale: Sequence[int] | None = None, *, patched: bool = False) -> Iterator[str]:
-    """Yield what stands in for the features of a pool. With `patched`, gevent will have patched the worker's process."""
+    """Yield what replaces the features of a pool. With `patched`, gevent will have patched the worker's process."""
     patched = patched or greenlets.are_threads()
     if pool == "gevent" and not patched:
         yield "the pool gevent runs as threads unless gevent has patched the process: pass --pool gevent to `celery worker`"

@@ -42,12 +42,12 @@ def stoppable(attempt: Attempt) -> Iterator[None]:
 
 @contextmanager
 def keeping_lease(worker: Worker) -> Iterator[None]:
-    """Renew the worker's lease from a native thread while a task that does not yield holds up the heartbeat."""
+    """Renew the worker's lease from a native thread while a task that does not yield blocks the heartbeat."""
     original = import_module("gevent.monkey").get_original
     running = original("_thread", "allocate_lock")()
     with worker.app.lazy_store.borrow() as shared:
         store = shared.twin()
-    store.close()  # a twin takes over idle connections, and a patched one works only in the thread that has opened it
+    store.close()  # drop the idle connections that it took over: under gevent, each works only in its own thread
 
     def serve() -> None:
         with closing(store):

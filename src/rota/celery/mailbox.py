@@ -19,7 +19,7 @@ _SHUTDOWN_KEPT = 3600.0
 
 
 def ask(url: str, workers: Sequence[str], method: str, arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the replies of the workers with these ids, as far as they come in time. A worker takes one command at a time."""
+    """Return the replies of the workers with these ids, if they arrive in time. A worker takes one command at a time."""
     values, ticket, deadline = values_at(url), uuid4().hex, time.monotonic() + _TIMEOUT
     command = json.dumps([ticket, method, arguments]).encode()
     unsent, replies = list(workers), dict[str, Any]()

@@ -38,7 +38,7 @@ class Broker:
         return iter(queue.get, None)
 
     def left(self) -> Counter[str]:
-        """Count the messages that the broker still holds, by place."""
+        """Count the messages that the broker still holds, by queue or key."""
         return Counter({f"in {name}": self._channel.queue_declare(name).message_count for name in self._queues})
 
 

@@ -1,4 +1,4 @@
-"""Keeps `celery.worker.state` true in the worker's main process: applications read their running tasks there."""
+"""Keeps `celery.worker.state` up to date in the worker's main process: applications read their running tasks there."""
 
 from __future__ import annotations
 

@@ -83,7 +83,7 @@ class Decorated:
     def _positions(self) -> tuple[list[str], int, int]:
         """The positional parameters, how many are always passed by position, and how many at most.
 
-        Between the two, the caller's way counts. An argument that a wrapper looks up by name stays a keyword.
+        In between, it follows the caller. An argument that a wrapper looks up by name stays a keyword.
         """
         signature, needed, wrappers = self._outside
         names = [name for name, each in signature.parameters.items() if each.kind <= each.POSITIONAL_OR_KEYWORD]
@@ -100,7 +100,7 @@ class Decorated:
         while (inner := _inside(layer)) is not None and len(wrappers) < _MAX_LAYERS:
             wrappers.append((layer, reading.read_wrapper(layer, inner)))
             layer = inner
-        # A stated signature is the decorator's own word. The `self` of a bound method is not in its function's.
+        # An explicit `__signature__` is trusted. The `self` of a bound method is not in its function's.
         stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)
         signature, count = read_signature(self._function if stated else layer), 0
         for _, wrapper in reversed(wrappers):

@@ -141,7 +141,7 @@ class Hooks:
         return function
 
     def append(self, hook: Hook) -> None:
-        """Add a hook, or put it in the place of the one that it replaces."""
+        """Add a hook, or replace its earlier version at the same position."""
         at = next((at for at, other in enumerate(self._all) if hook.replaces(other)), len(self._all))
         self._all[at : at + 1] = [hook]
         if hook.when is When.ENQUEUE:

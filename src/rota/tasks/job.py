@@ -365,7 +365,7 @@ class Job(Generic[R_co]):
     def stream(self, name: str, kind: object = Any, /, *, after: int = 0, follow: bool = True) -> Iterator[StreamItem[Any]]:
         """Yield the items that the job emits under this name, as `n, value`, in order, until it has finished.
 
-        `after` resumes behind that item, and `follow=False` ends with the items that are stored now. Values are decoded to
+        `after` resumes after that item, and `follow=False` ends with the items that are stored now. Values are decoded to
         `kind`, or else are plain JSON data. Raises `JobNotFound` if the job is gone, and `ResultError` for a value that does
         not fit or an item that the store has lost.
 

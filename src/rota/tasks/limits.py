@@ -22,7 +22,7 @@ from rota.tasks.decorators import as_called
 from rota.tasks.task import Task
 
 _MIN_PREFETCH_CAPACITY = 4
-"""The smallest concurrency limit that has permits to spare for prefetched jobs."""
+"""The smallest concurrency limit that has spare permits for prefetched jobs."""
 _MAX_KEY_ERRORS = 10_000
 """The most key errors that are remembered: ten times the number of jobs that one claim examines."""
 _MAX_COOLDOWN = 86_400 * SECOND
@@ -56,7 +56,7 @@ class LimitRegistry:
         self._sizes: tuple[dict[str, Size], Mapping[str, Size]] | None = None
         """The last argument and result of `sizes`, cached because overrides rarely change."""
         self.handover = Handover((), {})
-        """The terms on which a store may pass freed permits to held jobs."""
+        """The conditions under which a store may hand freed permits over to held jobs."""
         self.has_rates = False
         self.task_names: tuple[str, ...] = ()
         """The tasks that have limits."""
@@ -143,7 +143,7 @@ class LimitRegistry:
 
     @property
     def allows_prefetch(self) -> bool:
-        """Whether every limit has permits to spare for prefetched jobs. Rate-limited jobs must start when they are claimed."""
+        """Whether every limit has spare permits for prefetched jobs. Rate-limited jobs must start when they are claimed."""
         return all(
             isinstance(limit.size, Concurrency) and limit.size.most >= _MIN_PREFETCH_CAPACITY
             for limit in self._declared.values()

@@ -18,7 +18,7 @@ from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job
 
 _LINGER = 0.05
-"""Seconds that a job waits for further ones while the caller reads the iterable."""
+"""Seconds that a job is buffered while the caller reads the iterable."""
 
 
 class MappedTask(Protocol):

@@ -34,7 +34,7 @@ def method_error(task: str) -> ArgumentsError:
 
 
 class Method:
-    """Takes a task's place in its class, and binds it like a function."""
+    """Replaces a task in its class, and binds it like a function."""
 
     def __init__(self, task: Any) -> None:
         self._task = task

@@ -193,7 +193,7 @@ def _decode(text: str, prepare: Callable[[str], str] = str) -> Any:
 
 
 def _marked(text: str | None, shown: Any) -> Any:
-    """Add a sign that there is more to a list or object that was cut."""
+    """Add a marker to a list or object that was truncated."""
     if not isinstance(text, Cut):
         return shown
     return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown

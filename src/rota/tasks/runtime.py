@@ -74,7 +74,7 @@ class Runtime:
         self._fork = ForkGuard(self._reset)
 
     def add(self, resource: Resource[Any]) -> None:
-        """Add a resource, or put it in the place of the same one from an earlier run of its code."""
+        """Add a resource, or replace the same one from an earlier run of its code."""
         resource.find = self.value_of
         for at, other in enumerate(self.resources):
             if other.name == resource.name and "<" not in other.name and resource.origin.reruns(other.origin):

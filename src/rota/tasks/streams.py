@@ -21,7 +21,7 @@ _PAGE = 200
 _POLL = 0.04
 """Seconds between reads while the store does not watch the job."""
 _READ_EVERY = 25
-"""After this many such intervals, the reader looks even though it was not woken."""
+"""After this many such intervals, the reader polls even though it was not woken."""
 
 
 class StoredItem(msgspec.Struct, array_like=True, frozen=True, gc=False):
@@ -104,7 +104,7 @@ class StreamReader:
             yield _POLL, self._pauses <= 2 or self._pauses % _READ_EVERY == 0  # at first, the store may not be watching yet
 
     def _check_unchanged(self, last: Link) -> None:
-        """A run that goes on after a failover gives new items the numbers of the lost ones."""
+        """A run that continues after a failover gives new items the numbers of the lost ones."""
         for link in self._store().links(self._job, 1, last.name, (last.name, last.n - 1)):
             if link.n == last.n and link.result not in (None, last.result):
                 raise ResultError(

@@ -432,7 +432,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.job_logs: LogMode | None = job_logs
         self.version = version
         self.retention: dict[State, Micros] = dict(retention or {})
-        """How long its finished jobs are kept, in the states for which it says so."""
+        """How long its finished jobs are kept, in the states for which it sets a retention."""
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair

@@ -6,7 +6,7 @@ Each module owns one part of the state:
 - `read_set`: the stored links that the run builds on, and that each of its writes checks.
 - `journal`: what is saved, and the one writer that saves more.
 - `replay` and `order`: the order in which steps return, and the saved steps that the run has skipped.
-- `branches`: the waits that are pending beside other calls, and when the job suspends.
+- `branches`: the waits that are pending concurrently with other calls, and when the job suspends.
 - `activity` and `blocking`: whether a branch is busy outside steps.
 - `errors`: the errors of steps, and whether the task has caught them.
 - `waits` and `gathers`: sleeps, signals, messages and gathered jobs.

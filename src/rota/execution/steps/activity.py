@@ -34,7 +34,7 @@ class _Attempt(Protocol):
 
 @dataclass
 class Survey:
-    """The state of a run's branches at one time. If two surveys in a row are equal and find none busy, none can go on."""
+    """A snapshot of a run's branches. If two consecutive ones are equal and find none busy, none can make progress."""
 
     busy_at: str | None = None
     """The line at which a busy branch stands."""
@@ -59,10 +59,10 @@ class Activity:
         self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
         """The branches that have made calls, the latest last."""
         self.paused: set[object] = set()
-        """The asyncio tasks and threads that Rota holds up."""
+        """The asyncio tasks and threads that are blocked in Rota."""
 
     def note_caller(self, flow: object) -> None:
-        """Call it in the flow. A pool's thread is a branch only while it works for its present future."""
+        """Call it from the branch itself. A pool's thread is a branch only while it works for its present future."""
         if flow is not self._attempt.flow:
             in_thread = is_thread(flow)
             branch = (in_thread and blocking.served_future(outermost_first(sys._getframe()))) or flow
@@ -84,7 +84,7 @@ class Activity:
 
     @gc_paused
     def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> set[object]:
-        """These branches are about to raise what ends the run. Keep those that await them from taking that for an outcome.
+        """These branches are about to raise what ends the run. Raise it in those that await them too.
 
         Returns them all.
         """
@@ -103,7 +103,7 @@ class Activity:
 
 
 class _Walk:
-    """Makes one survey, by following what each branch waits for."""
+    """Takes one snapshot, by following what each branch waits for."""
 
     def __init__(
         self, attempt: _Attempt, waiting: Collection[object], caller: FrameType, is_leftover: Callable[[Context], bool]
@@ -137,7 +137,7 @@ class _Walk:
                     self._joiners[other].append(each)
 
     def close(self) -> Survey:
-        """Return the survey. The frames that were read refer to this object, and would keep the task's variables alive."""
+        """Return the snapshot. The frames that were read refer to this object, and would keep the task's variables alive."""
         survey = self.survey
         vars(self).clear()
         return survey

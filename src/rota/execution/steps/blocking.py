@@ -54,7 +54,7 @@ _PRIMITIVES = ("asyncio.locks", "asyncio.queues", "anyio.streams.memory", _ANYIO
 _COLLECTIONS = (list, tuple, set, frozenset, dict)
 _MAX_NEARBY = 100
 _SHARED, _SHARED_PACKAGES = (type, ModuleType, FrameType, Context), ("asyncio", "_asyncio", "uvloop", "rota")
-"""What leads from one piece of work to all the others of the process."""
+"""Objects that are not traversed, because they refer to all other work in the process."""
 
 
 def context_of(task: Any) -> Context | None:
@@ -78,7 +78,7 @@ def task_frames(task: Any) -> list[FrameType]:
 
 
 def relays(frames: Sequence[FrameType]) -> list[Any]:
-    """Return the blocked tasks that these frames hold only to hear from other branches."""
+    """Return the blocked tasks that these frames hold only to receive values from other branches."""
     tasks = (_lookup(frame, _RELAYS) for frame in frames)
     return [task for task in tasks if (waiter := getattr(task, "_fut_waiter", None)) is not None and not waiter.done()]
 

@@ -1,4 +1,4 @@
-"""Keeps a wait that is not over pending while other branches of the job go on, and suspends the job once none can."""
+"""Blocks unfinished waits while other branches of the job run, and suspends the job once none can."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt, Suspend
 
 _LOOK_INTERVAL = 1.0
-"""Seconds after which parked waits look again. Many of them look less often."""
+"""Seconds between the polls of blocked waits. The interval grows with their number."""
 _MAX_LINGER = 600.0
 """Seconds for which steps may run, without any of them ending, before a run that has no timeout ends without them."""
 _MAX_TRANSIT = 5.0
@@ -39,7 +39,7 @@ class _Parked:
 
 
 class Branches:
-    """Knows the calls that are in progress. The wait that parked first decides for all. Thread-safe."""
+    """Knows the calls that are in progress. The wait that blocked first decides when to suspend. Thread-safe."""
 
     def __init__(self, run: Run, journal: Journal, replay: Replay, errors: Errors) -> None:
         self._run = run
@@ -53,13 +53,13 @@ class Branches:
         self._moved_at = monotonic()
         self._look_at = math.inf
         self._survey: Survey | None = None
-        """The last survey, unless a call has begun or ended since."""
+        """The last snapshot of the branches, unless a call has begun or ended since."""
         self._turning: set[Any] = set()
         self._has_given_up = self._has_warned = False
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
         """The suspensions that end the run, each with the time at which it ends."""
         self._waiting: Container[object] | None = None
-        """The branches that waited when the job was suspended, if that holds up the others."""
+        """The branches that waited when the job was suspended, if the suspension blocks the others."""
         self._peers: Container[object] = ()
         """The asyncio tasks that existed then."""
         self._raising: set[object] = set()
@@ -80,7 +80,7 @@ class Branches:
             self._moved()
 
     async def park(self, call: Call, suspend: Suspend) -> None:
-        """Hold a wait that is not over. Return when it should look again, or raise when the run ends."""
+        """Block an unfinished wait. Return when it should poll again, or raise when the run ends."""
         parked, was_concurrent = _Parked(suspend, self._run.now() + suspend.wait), self._replay.is_concurrent
         self._replay.leave(call)
         with self._run.lock:
@@ -100,7 +100,7 @@ class Branches:
                 parked.raises = suspend
             elif next(iter(self._parked), None) is call and not self._is_ending:
                 if self._replay.is_concurrent and not was_concurrent:
-                    return None  # the wait must record that it is pending beside other steps
+                    return None  # the wait must record that it is concurrent with other steps
                 if (seconds := self._decide()) is not None:
                     return seconds
             return _LOOK_INTERVAL if call in self._parked and parked.raises is None else None
@@ -115,12 +115,12 @@ class Branches:
             raise parked.raises
 
     async def admit(self, call: Call) -> None:
-        """Hold a call that a branch makes after the task has failed. An exception might cancel the steps that still run."""
+        """Block a call that a branch makes after the task has failed. An exception might cancel the steps that still run."""
         while self._has_failed and call.outer is None:
             await self.park(call, Suspend(0, "has ended", parked=True))
 
     def suspend(self, call: Call, suspend: Suspend, *, at_end: bool = False) -> None:
-        """Note that a call raises this, and so ends the run. A wait that the task has left behind does not."""
+        """Note that a call raises this, and so ends the run. A wait that the task has abandoned does not."""
         with self._run.lock:
             if self._is_ending and not (at_end or self._suspended):
                 return
@@ -156,7 +156,7 @@ class Branches:
         return Suspend(max(0, min(timed, default=0) - self._run.now()), str(first), parked=not timed, listens=listens)
 
     def check_may_wait(self, call: Call, *, is_new: bool) -> None:
-        """Raise the suspension in code that has seen it, or may have taken the wait that raised it for over."""
+        """Raise the suspension in code that has seen it, or may have mistaken the wait that raised it for finished."""
         with self._run.lock:
             main = self._run.attempt.flow
             for raised, _ in self._suspended.values():
@@ -164,7 +164,7 @@ class Branches:
                     raise raised.error
 
     def refuse(self, call: Call, halt: Halt | Suspend) -> NoReturn:
-        """Keep a step from beginning in a run that is over. If it is no reaction to that, the next run waits for it, once."""
+        """Refuse to start a step after the run has ended. Unless that end caused the call, the next run waits for it, once."""
         main = self._run.attempt.flow
         with self._run.lock:
             has_seen = any(each.call.flow is call.flow or each.was_caught(call, main) for each, _ in self._suspended.values())
@@ -189,7 +189,7 @@ class Branches:
             await self._run.io(call, lambda: None)  # a step that was cancelled after its function returned is still being saved
 
     def close(self) -> None:
-        """End the waits that the task has left behind, and keep asyncio from reporting their suspensions as errors."""
+        """End the waits that the task has abandoned, and keep asyncio from reporting their suspensions as errors."""
         with self._run.lock:
             self._is_closed = True
             for parked in self._parked.values():
@@ -201,10 +201,10 @@ class Branches:
                 task.add_done_callback(_read_error)
 
     def _decide(self) -> float | None:
-        """Return the seconds until the next decision, or end all the parked waits' pauses."""
+        """Return the seconds until the next decision, or wake all the blocked waits."""
         now = monotonic()
         if now >= self._look_at and self._run.halt is None:
-            for call, parked in list(self._parked.items()):  # together, so that the one that was over first can win
+            for call, parked in list(self._parked.items()):  # together, so that the one that finished first can win
                 self._unpark(call)
                 parked.wake()
             return None
@@ -240,7 +240,7 @@ class Branches:
         run, since = self._run, self._moved_at
         is_replayed = not self._replay.is_concurrent or self._replay.has_passed({call.scope for call in self._blocked})
         if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
-            return left  # for a thread that no survey finds
+            return left  # for a thread that is in no snapshot
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
         if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
             return pause
@@ -260,7 +260,7 @@ class Branches:
         return None
 
     def _await_turns(self, survey: Survey) -> None:
-        """Hold the next survey until each loop has run the callbacks that were due, or being scheduled, during this one."""
+        """Delay the next snapshot until each loop has run the callbacks that were due, or being scheduled, during this one."""
         turning = self._turning = set(survey.loops)
 
         def turned(loop: Any) -> None:
@@ -294,7 +294,7 @@ class Branches:
             self._journal.warn(message)
 
     def _is_sibling(self, call: Call) -> bool:
-        """Return whether a call comes from a branch that went on by itself, and not in reaction to the suspension."""
+        """Return whether a call comes from a branch that continued independently of the suspension."""
         return self._waiting is not None and call.flow not in self._waiting and (call.in_thread or call.flow in self._peers)
 
     def _note(self, call: Call, suspend: Suspend, until: Micros) -> None:

@@ -1,6 +1,6 @@
 """The errors that steps have raised in a run, and whether the task has caught them.
 
-An error that the task has caught is saved for good, so that every replay takes the same branch. Among concurrent steps, that
+An error that the task has caught is saved permanently, so that every replay takes the same branch. Among concurrent steps, that
 may not be known yet when the next step is saved. Such an error is replayed too, but forgotten if the run fails without having
 caught it.
 """
@@ -43,7 +43,7 @@ class Raised:
 
     @property
     def is_unread(self) -> bool:
-        """Whether it lies in an asyncio task or in a pool's `Future`, whose result nobody has asked for."""
+        """Whether it is stored in an asyncio task or in a pool's `Future` whose result was never retrieved."""
         if not self.call.in_thread:
             return bool(getattr(self.call.flow, "_log_traceback", False))
         return next(self._passed_pool(), False)
@@ -73,7 +73,7 @@ class _Error(Raised):
     mark: str | None = None
     """The mark that holds it until it is caught."""
     is_read: bool = False
-    """Whether a step has begun while it lay in no task or `Future`."""
+    """Whether a step has begun while it was stored in no task or `Future`."""
     went_on: bool = False
     """Whether a step has begun in code that can have seen it."""
 
@@ -116,7 +116,7 @@ class Errors:
         )
         with self._run.lock:
             self._open = [each for each in self._open if each.call is not call]
-            # A replay need not come to a step that was cancelled before it began, or with its job.
+            # A replay need not reach a step that was cancelled before it began, or with its job.
             is_ordered = (call.was_begun or call.waits) and not self._run.attempt.interrupted and self._run.halt is None
             mark = self._replay.ended(call, saved) if is_ordered else None
             self._open.append(_Error(error, call, self.peers(), saved, mark))
@@ -159,7 +159,7 @@ class Errors:
                     each.peers = self.peers() or each.peers
                     continue
                 went_on = each.is_behind(call, main)
-                # A manual retry repeats a gather or a wait unless its error is saved for good.
+                # A manual retry repeats a gather or a wait unless its error is saved permanently.
                 if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
                     self._save(each)
                     due = True
@@ -170,7 +170,7 @@ class Errors:
         return due
 
     def forget_uncaught(self, leaving: BaseException) -> bool:
-        """Queue that the next attempt tries the steps again whose errors the task has not caught. Return whether to write."""
+        """Mark for a retry the steps whose errors the task has not caught. Return whether to write."""
         left = set(map(id, causes(leaving)))
         with self._run.lock:
             uncaught = [each for each in self._open if id(each.error) in left or not each.may_be_caught]

@@ -82,8 +82,9 @@ class Gathers:
             positions = range(len(links)) if is_new else self._match(name, children, calls, links)
             if not is_new:
                 matched = [(links[at], each) for at, each in zip(positions, calls, strict=True)]
-                if replaced := self._replace_missing(name, children, matched):  # a gather that listens waits in its next run
+                if replaced := self._replace_missing(name, children, matched):
                     reason = f"waits for {replaced:,} jobs of the step {name!r}"
+                    # With a deadline or `fail_fast`, the wait begins in the next run.
                     raise Suspend(0, reason) if listens else self._until_finished(reason)
             if failed := [link for link in links if link.outcome is not State.SUCCEEDED]:
                 call.unsuccessful = failed
@@ -94,7 +95,7 @@ class Gathers:
             return [children.result(links[at]) for at in positions]
 
     def _advice(self, name: str, failed: Link) -> str:
-        """Name the way out if a plain retry would not repeat this job of a gather."""
+        """Name the remedy if a plain retry would not repeat this job of a gather."""
         links = partial(self._run.reader().links, self._run.job.id, 1)
         if not is_missing(failed) and links(name + AT_MOST_ONCE):
             return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
@@ -140,7 +141,7 @@ class Gathers:
             raise GatherFailed(f"{jobs} were cancelled, because {why}")
 
     def _until_finished(self, reason: str) -> Suspend:
-        """Return the suspension of a gather without a deadline. Beside other branches, it must not wait for all their jobs."""
+        """Return the suspension of a gather without a deadline. Among several branches, it must not wait for all their jobs."""
         if self._replay.is_concurrent:
             with suppress(NotSupported):
                 self._run.signal_store().require(SIGNALS)
@@ -182,7 +183,7 @@ class Gathers:
                 match = match_calls(keys, known, machine_now()) or match
             if (match is None or match.changed) and (positions := children.find_equal(calls, links)) is not None:
                 match = Match(positions)
-        # Without results, a call that has dropped out, perhaps because its job did its work, misleads nobody.
+        # Without results, it is harmless if a call is missing, perhaps because its job did its work.
         if match is None or (len(values) < count and children.keeps_result is not False):
             problem = f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same"
             self._run.abandon(mismatch(problem, f"{advice}, and {retry_from(name)}"))

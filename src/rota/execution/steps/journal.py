@@ -28,7 +28,7 @@ from rota.stores.fallback import extended, implements
 log = logging.getLogger("rota")
 
 _PROGRESS = ("", SIGNAL, GATHER, *TYPES)
-"""The tags of the links by which a job gets further."""
+"""The tags of the links that count as a job's progress."""
 
 
 class Entry(NamedTuple):
@@ -54,7 +54,7 @@ class Journal:
         self.has_progressed = False
         """Whether this run has saved a new step or wait."""
         self._unreached: str | None = None
-        """The step that earlier runs saved last, until this run comes to it."""
+        """The step that earlier runs saved last, until this run reaches it."""
         self._numbers: Counter[tuple[str, str]] = Counter()
         self._queue: deque[Entry] = deque()
         self._written = self._last_warning = 0
@@ -171,7 +171,7 @@ class Journal:
     def _write(self, entry: Entry) -> None:
         run = self._run
         if run.stopped is not None and isinstance(run.stopped.error, StoreError):
-            raise run.stopped  # the entry has had its time
+            raise run.stopped  # the entry has already been retried for long enough
         self._before_write()
 
         def append(store: JournalStore, known: list[Link]) -> Appended:
@@ -184,7 +184,7 @@ class Journal:
     def _count_progress(self) -> None:
         """The job has a new step, so its attempts count from this one."""
         attempt, self.has_progressed = self._run.attempt, True
-        # A job whose step names differ in every run never gets further, and must run out of attempts.
+        # A job whose step names differ in every run makes no progress, and must run out of attempts.
         if (
             attempt.job.attempt > 1
             and self._unreached is None

@@ -17,9 +17,9 @@ from rota.rules.steps import split_name
 from rota.tasks.current_job import is_in_running_job
 
 _POLL = 1.0
-"""Seconds after which a waiter looks again, although nothing has woken it."""
+"""Seconds after which a waiter polls again, although nothing has woken it."""
 _REPLAY_PAUSE = 0.025
-"""Seconds that a thread has to act on a saved outcome before the next is returned. Nothing shows when it has."""
+"""Seconds that a thread has to act on a saved outcome before the next is returned. There is no way to detect that."""
 _PAUSE = 0.002
 """The same for a new outcome. Those rarely end together."""
 _MAX_YIELDS = 100
@@ -69,7 +69,7 @@ class Order:
         self._saved = set(events)
         self._saved_left = 0
         self._skipped = {event for event in events if split_name(event)[0] in skipped}
-        """The events that a run has gone on without. They are expected again once one of them comes."""
+        """The events that a run has skipped. They are expected again once one of them occurs."""
         self._present: set[str] = set()
         self._waiters: dict[Goal, dict[object, Waiter]] = {goal: {} for goal in Goal}
         self._recipient: _Recipient | None = None
@@ -77,7 +77,7 @@ class Order:
         """Whether the task has acted on the last saved outcome that it got."""
         self._numbers = count(len(events))
         self.looking: set[object] = set()
-        """The calls of waits that are finding out whether they are over."""
+        """The waits that are checking whether they have finished."""
         self.running = 0
         """The number of step functions that are running."""
         self.moved_at = monotonic()
@@ -105,7 +105,7 @@ class Order:
         return event in self._positions
 
     def arrive(self, flow: object, event: str | None) -> None:
-        """Note that a flow has called a step. If the step has an event, it will wait for its turn."""
+        """Note that an asyncio task or a thread has called a step. If the step has an event, it will wait for its turn."""
         if (recipient := self._recipient) is not None and recipient.flow is flow and recipient.loop is None:
             recipient.until = min(recipient.until, monotonic() + (0 if self._has_acted else _PAUSE))
         if event is not None:
@@ -124,14 +124,14 @@ class Order:
         return before
 
     def passed(self, event: str) -> None:
-        """Note that the run has come to an event that takes no turn, or that its call has ended."""
+        """Note that the run has reached an event that is not ordered, or that its call has ended."""
         if event in self._positions:
             self._restore(event)
             self.withdraw(event)
             del self._positions[event]
 
     def withdraw(self, event: str) -> None:
-        """Let later events go on without this one. It keeps its place, in case its step is called again."""
+        """Let later events proceed without this one. It keeps its position, in case its step is called again."""
         if event == self.head():
             self.moved_at = monotonic()
         self._present.discard(event)
@@ -141,7 +141,7 @@ class Order:
         self.wake()
 
     def skip(self) -> list[str]:
-        """Go on without the next events, up to one whose step has been called, and return them."""
+        """Skip the next events, up to one whose step has been called, and return them."""
         skipped = []
         while (head := self.head()) is not None and head not in self._present:
             skipped.append(head)
@@ -157,7 +157,7 @@ class Order:
         self.wake()
 
     def pause(self, waiter: Waiter) -> float | None:
-        """Return the seconds that a waiter sleeps before it asks again, or `None` if it may go on."""
+        """Return the seconds that a waiter sleeps before it polls again, or `None` if it may proceed."""
         if waiter.goal is Goal.REPLAYED and self.is_replayed and self._has_acted:
             return None
         if waiter is not self._next():

@@ -1,4 +1,4 @@
-"""The stored links that a run builds on, which a failover of the store may take away."""
+"""The stored links that a run depends on, which a failover of the store may lose."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from rota.stores.base.journal import has_links
 
 
 class ReadSet:
-    """A store that goes back in time loses its latest writes, so a run's last write stands for all that came before it.
+    """A failover loses its latest writes, so a run's last write stands for all that came before it.
 
     The read set is that write and what the run has read since. Thread-safe.
     """

@@ -1,4 +1,4 @@
-"""`RehearsedSteps`: replays a job's saved steps and ends the run behind the last. It calls no step and writes nothing."""
+"""`RehearsedSteps`: replays a job's saved steps and ends the run after the last. It calls no step and writes nothing."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ class RehearsedSteps(Steps):
         self.warnings: list[str] = []
         """Those that a real run would record."""
         self.is_complete = False
-        """Whether the run has come to all the saved steps, or has reported those that it skipped."""
+        """Whether the run has reached all the saved steps, or has reported those that it skipped."""
         self.retried: str | None = None
-        """A step that a real run would call again before it comes to the remaining saved ones."""
+        """A step that a real run would call again before it reaches the remaining saved ones."""
         self._checking: set[Call] = set()
         """The waits whose saved data is being compared with the call."""
         super().__init__(attempt)
@@ -50,7 +50,7 @@ class RehearsedSteps(Steps):
 
     @property
     def has_saved_steps(self) -> bool:
-        """Whether a replay has anything to come to. Without that, the task function would begin its real work."""
+        """Whether there is any saved step to replay. Without that, the task function would begin its real work."""
         return not self._replay.has_passed([TOP])
 
     @property
@@ -65,7 +65,7 @@ class RehearsedSteps(Steps):
         return None
 
     def end(self) -> NoReturn:
-        """End the run from the task's own code, without a verdict on the steps that it has not come to."""
+        """End the run from the task's own code, without checking the steps that it has not reached."""
         self.is_complete |= self._run.halt is None and self._replay.has_passed([TOP])
         if (halt := self._run.halt) is not None:
             raise Halt(str(halt))
@@ -116,7 +116,7 @@ class RehearsedSteps(Steps):
         return self._journal.went_on_after(stored)
 
     async def _hold(self, call: Call, what: str) -> NoReturn:
-        """Keep a branch from going on, until the others have come to their saved steps."""
+        """Block a branch until the others have reached their saved steps."""
         self._checking.discard(call)
         await self._replay.before_end(call, what)
         if not (call.blocking and running_loop() is not None):
@@ -126,7 +126,7 @@ class RehearsedSteps(Steps):
 
     @contextmanager
     def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
-        """Keep the last saved outcome from the task: nothing shows how much of the code behind it has ever run."""
+        """Withhold the last saved outcome from the task: the code after it may never have run."""
         with super()._using(name, blocking=blocking, waits=waits) as call:
             if waits:
                 self._checking.add(call)
@@ -169,7 +169,7 @@ class _Journal(Journal):
 
 
 class _Waits(Waits):
-    """The clock ends no wait. Only the saved steps show that one is over."""
+    """Ignore the clock: only the saved steps show that a wait has finished."""
 
     def sleep(self, call: Call, until: Duration | datetime) -> None:
         with suppress(Suspend):

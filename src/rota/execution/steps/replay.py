@@ -1,4 +1,4 @@
-"""Keeps a run on the path of the earlier ones: records the order of concurrent steps, repeats it, and notices departures."""
+"""Makes replays deterministic: records the order of concurrent steps, repeats it, and detects deviations."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Replay:
         """The `began` events that no mark holds yet."""
         self._began_at = 0.0
         self._retried_at: Position = (-1,)
-        """Where the errors of the steps that this run has come to were forgotten. New steps may pass the events before that."""
+        """Where the errors of the steps that this run has reached were discarded. New steps may overtake earlier events."""
         self._shortened_timeout: float | None = None
         self._warned = False
 
@@ -53,7 +53,7 @@ class Replay:
         return _BASE_TIMEOUT + min(2 * (self._journal.replay_state.seconds or 0.0) + 1, _MAX_EXTRA_TIMEOUT)
 
     def arrive(self, call: Call, stored: str | None) -> None:
-        """Find a call's place in the order. `stored` is the name of its value or wait, if that is saved."""
+        """Find a call's position in the order. `stored` is the name of its value or wait, if that is saved."""
         replay_state = self._journal.replay_state
         with self._run.lock:
             self._saw_other_flow |= call.flow is not self._run.attempt.flow
@@ -82,7 +82,7 @@ class Replay:
 
     async def before_new(self, call: Call) -> None:
         """Let a step begin that has no saved outcome: after all that have one, as in the run that saved them."""
-        if call.event is not None:  # it failed, and takes the place of that try
+        if call.event is not None:  # it failed, and takes the position of that try
             return
         with self._run.lock:
             order = self._order(call.scope)
@@ -98,7 +98,7 @@ class Replay:
                 self._journal.mark("", Mark(strict=True))
 
     async def before_end(self, call: Call, what: str) -> None:
-        """Let the run come to all the saved steps. `what` is how it ends, such as "returned", for a report of skipped ones."""
+        """Wait for the run to reach all saved steps. `what` is how it ends, such as "returned", for reporting skipped ones."""
         await self._wait(call, Goal.REPLAYED, what)
 
     @contextmanager
@@ -118,12 +118,12 @@ class Replay:
                 order.moved_at = monotonic()
 
     def look(self, call: Call) -> None:
-        """Note that a wait is finding out whether it is over. `quiet` or `leave` ends that."""
+        """Note that a wait is checking whether it has finished. `quiet` or `leave` ends that."""
         with self._run.lock:
             self._order(call.scope).looking.add(call)
 
     def keep_order(self, call: Call, stored: str) -> None:
-        """Queue that a wait is pending beside other steps, if it began alone. Its end then gets a place in the order."""
+        """Record that a wait that began alone is now concurrent with other steps, so that its end is ordered too."""
         with self._run.lock:
             if self.is_concurrent and stored in self._journal.replay_state.unordered:
                 self._journal.replay_state.unordered.remove(stored)
@@ -131,13 +131,13 @@ class Replay:
                 self._journal.mark("", Mark(pending=[stored]))
 
     def expect(self, call: Call) -> None:
-        """Queue that a step was about to begin, so that the next run waits for it."""
+        """Record that a step was about to begin, so that the next run waits for it."""
         with self._run.lock:
             self._began[began(call.step, call.tries)] = None
             self._mark_run(None)
 
     def has_passed(self, scopes: Iterable[str]) -> bool:
-        """Return whether the run has come to all the saved events of these scopes."""
+        """Return whether the run has reached all the saved events of these scopes."""
         return all(self._order(scope).is_replayed for scope in scopes)
 
     def add(self, call: Call, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
@@ -154,7 +154,7 @@ class Replay:
             self._journal.add(name, text, children)
 
     def ended(self, call: Call, error: FailedTry | None = None) -> str | None:
-        """Queue the place at which a try has ended without a value in the journal. Return the mark's name, if it needs one."""
+        """Record where a try has ended without a value in the journal. Return the mark's name, if it needs one."""
         with self._run.lock:
             if not self.is_concurrent:
                 return None
@@ -170,7 +170,7 @@ class Replay:
             self.leave(call)
 
     async def quiet(self, call: Call) -> None:
-        """Wait until no outcome is on its way to the task, and the waits that were over earlier have returned."""
+        """Wait until the task has received all pending outcomes, and the waits that finished earlier have returned."""
         await self._wait(call, Goal.QUIET, f"waited in the step {call.step!r}")
 
     def is_next(self, call: Call) -> bool:
@@ -190,7 +190,7 @@ class Replay:
                 (order.withdraw if may_return else order.passed)(event)
 
     def check_skipped(self, scope: str, what: str) -> None:
-        """Go on without the saved steps that come next and have not been called, or fail the job."""
+        """Skip the next saved steps that the task has not called, or fail the job."""
         replay_state = self._journal.replay_state
         with self._run.lock:
             events = self._order(scope).skip()
@@ -239,7 +239,7 @@ class Replay:
 
     async def _wait(self, call: Call, goal: Goal, what: str) -> None:
         if not self.is_concurrent or (call.blocking and running_loop() is not None):
-            # A call that blocks the event loop would keep the other steps from coming.
+            # A call that blocks the event loop would keep the other steps from being called.
             if goal is Goal.REPLAYED and not self.is_concurrent:
                 self.check_skipped(call.scope, what)
             return
@@ -264,7 +264,7 @@ class Replay:
                 order.remove(waiter)
 
     def _pause(self, order: Order, waiter: Waiter, call: Call, what: str) -> float | None:
-        """Like `Order.pause`. At the deadline, go on without the steps that the task has not called."""
+        """Like `Order.pause`. At the deadline, skip the steps that the task has not called."""
         while (pause := order.pause(waiter)) is not None and order.is_stalled:
             self._run.check_not_stopped()
             since = max(order.moved_at, waiter.since)

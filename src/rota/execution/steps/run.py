@@ -129,7 +129,7 @@ class Run:
         self.lock = threading.RLock()
         """Guards the state of all parts. It is never held during I/O."""
         self.has_ended = False
-        """Whether the task function has returned or raised. Branches that it has left behind may still run."""
+        """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
         self.suspension: Suspend | None = None
         self.codecs: dict[object, Signature] = {}

@@ -254,7 +254,7 @@ class Steps:
                 self._journal.find_committed()
 
     def _check_end(self) -> None:
-        """Keep an outcome from resting on lost steps. After an outage, the worker checks again before it writes that."""
+        """Check that the outcome depends on no lost step. After an outage, the worker checks again before it writes that."""
         run, in_doubt = self._run, True
         with suppress(Halt, StoreError):
             run.check_read_set()
@@ -270,7 +270,7 @@ class Steps:
         self._replay_if_asked()
 
     async def _arrive(self, call: Call, stored: Callable[[], str | None], *, locked: bool = False) -> StoredError | None:
-        """Save the errors that the task has caught, find the call's place, and return its saved error.
+        """Save the errors that the task has caught, find the call's position, and return its saved error.
 
         If the task has `locked` the store, the errors are saved with the next step.
         """
@@ -402,7 +402,7 @@ class Steps:
             return value
 
     async def _look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Return the outcome of a wait, which stays pending while other branches go on."""
+        """Return the outcome of a wait, which stays pending while other branches run."""
         while True:
             try:
                 return await look()
@@ -415,7 +415,7 @@ class Steps:
             self._replay.look(call)
 
     def _may_park(self, call: Call) -> bool:
-        """A wait that blocks the event loop, or keeps a transaction open, would hold up the other branches."""
+        """A wait that blocks the event loop, or keeps a transaction open, would block the other branches."""
         if call.blocking and running_loop() is not None:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
@@ -491,7 +491,7 @@ class Steps:
             self._replayed_in_block = set()
 
     def _check_may_begin(self, call: Call) -> None:
-        """Raise unless a step's function may be called. A job that is cancelled for good may still clean up."""
+        """Raise unless a step's function may be called. A job that will not run again may still clean up."""
         if (halt := self.halt) is not None:
             self._branches.refuse(call, halt)
         if not (self._run.attempt.stops_for_good and any(map(is_cancellation, causes(sys.exception())))):

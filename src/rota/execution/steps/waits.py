@@ -1,4 +1,4 @@
-"""Finds out whether a sleep is over, or a signal has come. Each method blocks, and raises `Suspend` if the job must wait."""
+"""Checks whether a sleep has ended or a signal has arrived. Each method blocks, and raises `Suspend` if the job must wait."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ class Waits:
         try:
             return decode(signal.result)
         except ArgumentsError as error:
-            if self._journal.went_on_after(stored):  # it has fitted, and the job may have acted on it
+            if self._journal.went_on_after(stored):  # it was valid, and the job may have acted on it
                 run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
             self._journal.add(wait_mark(stored, REJECTED), "null")
             self._journal.flush()
@@ -149,7 +149,7 @@ class Waits:
         return bool(store.links(self._run.job.id, 1, inbox_name(message)))
 
     def _take(self, message: str, stored: str) -> None:
-        """Make the oldest unread message the signal of this wait. A wait that the task has left behind takes none."""
+        """Make the oldest unread message the signal of this wait. A wait that the task has abandoned takes none."""
         run, inbox = self._run, inbox_name(message)
         run.check_not_stopped()
         if run.has_ended:
@@ -175,7 +175,7 @@ class Waits:
             self._journal.flush()
 
     def _time_out(self, name: str, stored: str) -> None:
-        """Store the timeout in the signal's place, unless the signal is first."""
+        """Store the timeout instead of the signal, unless the signal arrived first."""
         self._run.check_not_stopped()
         link = Link(self._run.job.id, stored, 1, outcome=State.CANCELLED)
         try:
