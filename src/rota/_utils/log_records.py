@@ -33,7 +33,7 @@ def loggers_above(logger: logging.Logger) -> Iterator[logging.Logger]:
 def all_loggers() -> list[logging.Logger]:
     """Return the root logger and every named one."""
     named = list(logging.root.manager.loggerDict.values())
-    return [logging.root, *[logger for logger in named if type(logger) is not logging.PlaceHolder]]
+    return [logging.root, *[logger for logger in named if isinstance(logger, logging.Logger)]]
 
 
 def enable_own_loggers() -> None:

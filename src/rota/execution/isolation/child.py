@@ -331,7 +331,7 @@ class Child:
                 return conclude(attempt, Raised(ImportError(payload.message), payload))
             case "ended":
                 attempt.stop_clock()
-                self._ready = True
+                self._ready = True  # the process reports that only before its first job
                 outcome: Outcome = payload
                 return outcome
             case _:
