@@ -46,7 +46,6 @@ _EMPTY: dict[str, type] = {
     "list_key_sizes": list,
     "find_key_sizes": dict,
     "retentions": dict,
-    "used_keys": list,
     "scheduled_at": list,
     "version_counts": list,
     "sweep_logs": int,
@@ -55,7 +54,10 @@ _EMPTY: dict[str, type] = {
     "waiting": dict,
     "waiter": Waiter,
 }
-"""The methods whose replacement does nothing, each with the type of its empty result."""
+"""The methods whose replacement does nothing, each with the type of its empty result.
+
+A new method belongs here only if it is a read that a released feature makes: a store has no data of a feature that it refuses.
+"""
 
 _REFUSALS = {
     "signal": "the store {url} does not support signals, streams and gathers that end early: use SQLite, Postgres or Redis",
@@ -78,6 +80,7 @@ _REFUSALS = {
     "prune_tasks": "the store {url} does not support a retention for one task: set it on the app, or use another store",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
     "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
+    "used_keys": "the store {url} does not support `Idempotency-Key`: omit it, or use another store",
     "with_links": "the store {url} cannot list workflows: use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
@@ -156,7 +159,7 @@ class _Wrapper:
 
 
 class _Replacements:
-    """Methods of `ExtendedStore` in terms of `Store`, at whatever cost."""
+    """Methods of `ExtendedStore` in terms of `Store`, at whatever cost. The list is closed: a new feature is refused."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
