@@ -48,7 +48,7 @@ RATIO = "{:.2f}"
 MICROSECONDS = "{:,.0f} µs"
 BYTES = "{:,.0f} bytes"
 
-THROUGHPUT = Figure("Jobs per second", "throughput 5000 x1")
+THROUGHPUT = Figure("Jobs per second", "throughput")
 ENQUEUE = Figure("One at a time", "enqueue")
 LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
 HEADLINE = {"Jobs per second": THROUGHPUT, "Enqueues per second": ENQUEUE, "Median latency": LATENCY}
@@ -71,7 +71,7 @@ SECTIONS = (
     Section(
         "Throughput",
         "Jobs completed per second by one worker process, from the first job's start to the last recorded completion.\n"
-        "5,000 jobs are enqueued before the worker starts, or 3,000 for the other libraries on Redis.\n"
+        "The jobs are enqueued before the worker starts: 50,000 for Rota and pgqueuer, and 3,000 to 5,000 for slower ones.\n"
         "There are three rounds, and fewer for slow libraries. Here and in the next two sections, Rota's application also\n"
         "has a task with a concurrency limit.",
         "throughput",

@@ -147,7 +147,7 @@ def on_both_databases(store: str) -> tuple[Target, ...]:
 def on_all(store: str) -> tuple[Target, ...]:
     """Return the targets that apply to every store."""
     return (
-        against_best(store, "Throughput vs. the best other library", "throughput 5000 x1", 2.0),
+        against_best(store, "Throughput vs. the best other library", "throughput", 2.0),
         *(Target(store, "Share of the rate", figure, share, 1.01) for figure, share in RATE_SHARES.items()),
         *(Target(store, "Share of the ideal", figure, share) for figure, share in SHARES.items()),
         Target(store, "Items of a batch per second vs. plain jobs", "batch share", 0.5),

@@ -8,6 +8,8 @@ from bench.session import Measure, Session, is_rota
 from bench.workers import Run
 
 FEW, MANY = 5_000, 20_000
+LASTING = 50_000
+"""A backlog that lasts a fast library some seconds. A shorter one measures mostly its start."""
 FEWER = 3_000
 """What slow peers on Redis get instead of a few: to add jobs takes them about as long as to run them."""
 
@@ -44,13 +46,19 @@ def _measure(name: str, jobs: int, workers: int, only_fast: bool = False) -> Mea
     return Measure(name, act, lambda contender: not (only_fast and contender.slow))
 
 
+def _throughput(session: Session, contender: Contender) -> None:
+    slow = FEWER if contender.store == "redis" else FEW
+    with session.run(with_limit(contender)) as run:
+        session.note(contender, "throughput", drain(run, slow if contender.slow else session.size(LASTING, FEW)))
+
+
 def _coroutines(session: Session, contender: Contender) -> None:
     with session.run(with_limit(contender)) as run:
         session.note(contender, "throughput 20000 x1 async", drain(run, MANY, fill="bulk_coroutines"))
 
 
 MEASURES = (
-    _measure("throughput", FEW, 1),
+    Measure("throughput", _throughput),
     _measure("backlog", FEW, 2),
     _measure("backlog", MANY, 1, only_fast=True),
     _measure("backlog", MANY, 2, only_fast=True),

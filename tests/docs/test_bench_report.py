@@ -12,9 +12,9 @@ from bench.measures import DEFAULT, FOR_DEVELOPERS, NAMES
 from bench.sections import SECTIONS
 
 THROUGHPUT = {
-    ("sqlite", "throughput 5000 x1", "rota"): [9_000, 8_000, 7_000],
-    ("sqlite", "throughput 5000 x1", "huey"): [5_000, 5_000, 5_000],
-    ("sqlite", "throughput 5000 x1", "tinyjobs"): [500],
+    ("sqlite", "throughput", "rota"): [9_000, 8_000, 7_000],
+    ("sqlite", "throughput", "huey"): [5_000, 5_000, 5_000],
+    ("sqlite", "throughput", "tinyjobs"): [500],
     ("sqlite", "a new figure", "rota"): [42],
 }
 LATENCY = {("sqlite", "latency call", name): [ms] for name, ms in (("rota", 2.0), ("huey", 50.0), ("tinyjobs", 20.0))}

@@ -8,7 +8,6 @@ from msgspec.structs import replace
 from rota.rules.prefetch import (
     MAX_PREFETCH,
     MAX_PREFETCH_SIZE,
-    PREFETCH_SECONDS,
     MeanDuration,
     Prefetch,
     count_starting_in_time,
@@ -30,7 +29,7 @@ def test_a_worker_of_slow_jobs_claims_no_more_than_it_has_slots() -> None:
 
 
 def test_a_worker_of_quick_jobs_prefetches_what_it_ends_in_the_window() -> None:
-    assert settled(8, rate=10_000).target == 8 + 10_000 * PREFETCH_SECONDS
+    assert settled(8, rate=10_000).target == 8 + 200
 
 
 def test_no_worker_prefetches_without_bound() -> None:
@@ -115,6 +114,9 @@ def test_a_job_starts_in_time_unless_the_jobs_before_it_fill_every_slot(
     assert count_starting_in_time(2, running, waiting) == count
 
 
-def test_many_queues_lengthen_the_prefetch_up_to_a_tenth_of_a_second() -> None:
+@pytest.mark.parametrize(("round_trip", "prefetched"), [(0.0001, 20), (0.005, 20), (0.02, 80), (0.05, 200), (30.0, 200)])
+def test_a_slow_round_trip_lengthens_the_prefetch_up_to_a_fifth_of_a_second(round_trip: float, prefetched: int) -> None:
     steady = Prefetch(8, rate=1000.0, target=1000)
-    assert [steady.with_queues(queues).after(1000, 1.0).target - 8 for queues in (1, 49, 50, 1000)] == [20, 20, 40, 100]
+    for _ in range(50):
+        steady = steady.with_round_trip(round_trip)
+    assert steady.after(1000, 1.0).target - 8 == pytest.approx(prefetched, abs=1)

@@ -745,7 +745,7 @@ def _perform(attempt: Attempt) -> Outcome:
             return refusal
         if text.startswith(PENDING_PREFIX):
             text = filled_arguments(task.client, attempt.job)
-        batch = task.batching and _batch_of(attempt)
+        batch = None if task.batching is None else _batch_of(attempt)
         copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
             value = _call(attempt, text, batch, _wrapped)
@@ -771,7 +771,7 @@ async def aperform(attempt: Attempt) -> Outcome:
             return refusal
         if text.startswith(PENDING_PREFIX):
             text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
-        batch = task.batching and _batch_of(attempt)
+        batch = None if task.batching is None else _batch_of(attempt)
         copies = own_copies() if mutable.get() else None
         try:
             value = await _call(attempt, text, batch, _awrapped)

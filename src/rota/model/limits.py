@@ -30,6 +30,11 @@ class PlainOnly(Struct, frozen=True):
     """The tasks that have limits."""
     by_key: bool
     """Whether fairness keys take turns."""
+    deliverable: Mapping[str, tuple[str, int]] = {}
+    """By task, the name and declared size of its only limit, a concurrency limit without a key.
+
+    A channel that `delivers` may take a free permit for a new job of such a task, and report it in `FinishResult.places`.
+    """
 
 
 class Reserved(Struct, frozen=True):

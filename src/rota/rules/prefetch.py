@@ -81,19 +81,19 @@ class Prefetch(Struct, frozen=True):
         Small claims are costly. With several `round_trips` in progress, each claims its share. `maximum` caps the jobs in
         flight.
         """
-        target = max(self.target, self.slots)
-        if maximum is not None:
-            target = max(self.slots, min(target, maximum))
-        if self.payload_size > 0:
-            target = min(target, self.slots + int(MAX_PREFETCH_SIZE / self.payload_size))
-        if self.job_seconds > 0:
-            target = min(target, self.slots + int(self.slots * self.seconds / self.job_seconds))
+        slots, size = self.slots, self.payload_size
+        extra = (self.target if maximum is None or self.target < maximum else maximum) - slots
+        if extra * size > MAX_PREFETCH_SIZE:
+            extra = int(MAX_PREFETCH_SIZE / size)
+        if extra * self.job_seconds > slots * self.seconds:
+            extra = int(slots * self.seconds / self.job_seconds)
+        target = slots + extra if extra > 0 else slots
         free = target - in_flight
-        if in_flight >= self.slots and 2 * round_trips * free < target:
+        if in_flight >= slots and 2 * round_trips * free < target:
             return 0
-        if self.payload_size > 0:  # the store would read or lock more jobs only to leave them out
-            free = min(free, 1 + int(MAX_CLAIM_BYTES / self.payload_size))
-        return min(free, max(self.slots, -(-target // round_trips)))
+        if free * size > MAX_CLAIM_BYTES:  # the store would read or lock more jobs only to leave them out
+            free = min(free, 1 + int(MAX_CLAIM_BYTES / size))
+        return min(free, max(slots, -(-target // round_trips)))
 
     def notify_after(self, waiting: int) -> int:
         """Return how many finished jobs to collect before writing them: one if no job waits for a slot, else a batch."""

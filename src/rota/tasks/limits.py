@@ -57,6 +57,8 @@ class LimitRegistry:
         """The last argument and result of `sizes`, cached because overrides rarely change."""
         self.handover = Handover((), {})
         """The conditions under which a store may hand freed permits over to held jobs."""
+        self.deliverable: Mapping[str, tuple[str, int]] = {}
+        """See `PlainOnly.deliverable`."""
         self.has_rates = False
         self.task_names: tuple[str, ...] = ()
         """The tasks that have limits."""
@@ -79,6 +81,8 @@ class LimitRegistry:
         if len(task.limits) == 1 and isinstance((only := task.limits[0]).size, Concurrency):
             _, tasks = passed.get(only.name, (0, ()))
             passed[only.name] = (only.size.most, (*tasks, task.name))
+            if not keyed:
+                self.deliverable = {**self.deliverable, task.name: (only.name, only.size.most)}
         self.handover = Handover(tuple(self._declared), passed)
 
     def replace(self, task: Task[..., Any, Any]) -> None:

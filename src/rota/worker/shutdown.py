@@ -29,15 +29,12 @@ class Shutdown:
 
     def __init__(self, slots: Slots) -> None:
         self._slots = slots
+        self.begun = False
+        """Whether the worker has stopped claiming."""
         self._begun = primitives.event()
         self._release_at: float | None = None
         self.interrupt_backoff = primitives.event()
         """Set by each call of `begin`, to end a wait for an unavailable store."""
-
-    @property
-    def begun(self) -> bool:
-        """Whether the worker has stopped claiming."""
-        return self._begun.is_set()
 
     def begin(self, release_in: float) -> None:
         """Stop claiming, and release unfinished jobs in `release_in` seconds. A later call can only shorten that time.
@@ -46,6 +43,7 @@ class Shutdown:
         """
         at = monotonic() + release_in
         self._release_at = at if self._release_at is None else min(at, self._release_at)
+        self.begun = True
         self._begun.set()
         self.interrupt_backoff.set()
 

@@ -75,6 +75,8 @@ class Slots:
 
         A claim whose number this worker has had is released, and the earlier runs of its job lose their claims.
         """
+        if not claimed:
+            return claimed
         with self._lock:
             if not (repeated := self._numbers.repeated(claimed)):
                 return claimed
@@ -232,7 +234,10 @@ class Slots:
     @property
     def load(self) -> int:
         """The number of jobs that have a slot or are waiting for one. Deferred jobs count by the slots that they will need."""
-        return len(self.in_flight) - len(self.in_flight & self._stuck) - len(self._deferred) + self._promised() + self._withheld
+        load = len(self.in_flight) + self._withheld
+        if self._stuck or self._deferred:
+            load += self._promised() - len(self._deferred) - len(self.in_flight & self._stuck)
+        return load
 
     @property
     def ended(self) -> int:

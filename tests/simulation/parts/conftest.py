@@ -86,7 +86,7 @@ class Parts:
         self.write(attempt, SUCCEEDED)
 
     def pending_claim(self, size):
-        self.requests.append(PendingRequest([], [], ClaimRequest(self.id, ("default",), size), self.id, 0))
+        self.requests.append(PendingRequest([], [], ClaimRequest(self.id, ("default",), size), self.id, 0, 0.0))
 
     def row(self, attempt):
         return self.store.get([attempt.job.id])[0]

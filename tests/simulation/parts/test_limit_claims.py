@@ -38,7 +38,7 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
     worker = parts(concurrency=1)
     job = worker.claim()[0].job
     Claims(worker).handle_reply(
-        PendingRequest([], [], None, worker.id, 0), FinishResult(frozenset(), [job], places={job.id: permits})
+        PendingRequest([], [], None, worker.id, 0, 0.0), FinishResult(frozenset(), [job], places={job.id: permits})
     )
     released = [(each.permits, type(outcome)) for each, outcome in worker.completer.buffered(worker.id)]
     assert ([each.permits for each in worker.started], released) == (
@@ -50,7 +50,7 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
 def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
     worker = parts(concurrency=1)
     worker.poller.should_claim = False
-    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, places=permits)], None, worker.id, 0)
+    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, places=permits)], None, worker.id, 0, 0.0)
     Claims(worker).handle_reply(sent, FinishResult(frozenset(), []))
     assert worker.poller.should_claim == bool(permits)
 
@@ -59,7 +59,7 @@ def test_a_claim_is_due_when_a_job_has_corrected_its_cost(parts):
     worker = parts(concurrency=1)
     worker.poller.should_claim = False
     refund = Completion("id", 1, SUCCEEDED, charges=(Charge("tokens", "", -5, 1),))
-    Claims(worker).handle_reply(PendingRequest([], [refund], None, worker.id, 0), FinishResult(frozenset(), []))
+    Claims(worker).handle_reply(PendingRequest([], [refund], None, worker.id, 0, 0.0), FinishResult(frozenset(), []))
     assert worker.poller.should_claim
 
 

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from rota import Rota
+from rota import Limit, Rota
+from rota._utils.clock import SECOND, to_datetime
 from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest, Completion, PlainOnly, State, Succeeded
 from rota.stores import open_store
@@ -27,8 +28,14 @@ AWHILE = 0.05
 
 
 @pytest.fixture
-def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Store]:
-    with fresh_url("redis", request, tmp_path) as url, closing(open_store(url)) as store:
+def url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+    with fresh_url("redis", request, tmp_path) as url:
+        yield url
+
+
+@pytest.fixture
+def store(url: str) -> Iterator[Store]:
+    with closing(open_store(url)) as store:
         store.open()
         yield store
 
@@ -62,6 +69,43 @@ def test_a_job_with_a_limit_is_not_delivered(store: Store) -> None:
         put(store, limited)
         put(store, plain)
         assert (state(store, limited.id), state(store, plain.id)) == (State.QUEUED, State.RUNNING)
+
+
+def deliverable(worker: str, size: int = 1) -> ClaimRequest:
+    return ClaimRequest(worker, ("default",), 5, plain_only=PlainOnly(("api",), ("call",), False, {"call": ("api", size)}))
+
+
+def test_a_job_is_delivered_with_a_free_permit_and_holds_it_until_it_ends(store: Store) -> None:
+    worker, (first, second) = sleeper(store), (new(task="call") for _ in range(2))
+    with open_channel(store) as line, closing(Wakeup()) as bell:
+        line.wait(AWHILE, bell, deliverable(worker))
+        put(store, first)
+        assert line.wait(SOON, bell, deliverable(worker))
+        result = next_result(line)
+        assert ([job.id for job in result.claimed], result.places) == ([first.id], {first.id: (("api", ""),)})
+        assert [(each.name, each.running) for each in store.rooms()] == [("api", 1)]
+        line.wait(AWHILE, bell, deliverable(worker))
+        put(store, second)
+        assert state(store, second.id) is State.QUEUED
+    assert finish(store, worker, result.claimed[0], Succeeded())
+    assert (state(store, first.id), store.rooms()) == (State.SUCCEEDED, [])
+
+
+@pytest.mark.parametrize("obstacle", [None, "override", "cooldown", "held"])
+def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: Store, obstacle: str | None) -> None:
+    app = Rota(url, clock=lambda: to_datetime(NOW))
+    call = app.task(name="call", concurrency=Limit(1, name="api"))(lambda: None)
+    worker, busy = sleeper(store), join(store)
+    call.enqueue_many([()] * (2 if obstacle == "held" else 1))
+    [running] = store.admit(ClaimRequest(busy, ("default",), 2, slots=2), app.limit_registry, NOW).claimed
+    if obstacle == "override":
+        app.set_limit("api", 1)
+    elif obstacle == "cooldown":
+        permits = (("api", ""),)
+        store.finish(busy, [Completion(running.id, running.claim, Succeeded(), 0, True, permits, permits, 60 * SECOND)], None, NOW)
+    with app, open_channel(store) as line, closing(Wakeup()) as bell:
+        line.wait(AWHILE, bell, deliverable(worker, size=5))
+        assert call.enqueue().status == ("running" if obstacle is None else "queued")
 
 
 def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_notification(store: Store) -> None:

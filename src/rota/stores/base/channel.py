@@ -16,6 +16,7 @@ class WorkerChannel(Protocol):
     A channel that implements `ClaimRequest.handover` has the attribute `hands_over = True`, and one that implements
     `ClaimRequest.plain_only` has `claims_plain = True`. One that prepares for `when_rung` in the store may have a method
     `post_idle(ends, when_rung)`, which replaces a `post` without a claim if the worker will then wait with that request.
+    It has `delivers = True` if the store then claims a new job for the worker when it is enqueued.
 
     One thread owns the channel. After the connection is lost, every operation raises `StoreUnavailable` and the worker needs a
     new channel. A request without a reply may or may not have taken effect.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import redis
 from msgspec import Struct, msgpack
@@ -20,7 +20,8 @@ from rota.stores.redis.script_loader import command, load_command, script
 _OFFER_REFRESH = 4.0
 """Seconds after which an idle worker renews its offer at its next wake-up. The offer of a hung worker expires."""
 
-_DECLINED_REASON = "its worker claimed nothing any more when it came"
+_DECLINED_REASON = "its worker had stopped claiming"
+_NOTHING = FinishResult(frozenset(), [])
 
 
 class PendingRequest(Struct, frozen=True):
@@ -40,15 +41,17 @@ class Offer(Struct, frozen=True):
     skip_paused: bool
     limited: tuple[str, ...] | None
     """The tasks whose jobs must not be delivered, because they have limits."""
+    deliverable: Mapping[str, tuple[str, int]]
 
     @classmethod
     def of(cls, ask: ClaimRequest) -> Offer:
         queues = [queue for queue in ask.queues if queue not in ask.skip_tasks]
-        return cls(ask.worker, queues, ask.skip_paused, None if ask.plain_only is None else ask.plain_only.tasks)
+        terms = ask.plain_only
+        return cls(ask.worker, queues, ask.skip_paused, *((None, {}) if terms is None else (terms.tasks, terms.deliverable)))
 
     @property
     def arguments(self) -> tuple[object, ...]:
-        return self.queues, self.skip_paused, self.limited
+        return self.queues, self.skip_paused, self.limited, self.deliverable or None
 
 
 class FinishReply(Struct, array_like=True, frozen=True):
@@ -74,7 +77,7 @@ class RedisChannel:
 
     ahead = 2
     ample = False
-    hands_over = claims_plain = True
+    hands_over = claims_plain = delivers = True
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -83,7 +86,7 @@ class RedisChannel:
         """The worker whose private channel is subscribed to."""
         self._offered: Offer | None = None
         self._offered_at = 0.0
-        self._delivered: list[tuple[str, Claimed]] = []
+        self._delivered: list[tuple[str, Claimed, Permits]] = []
         """Jobs delivered by notification and not yet returned to the caller, each with the worker it was claimed for."""
         self._notified = False
         """Whether a broadcast has been read and not yet reported."""
@@ -125,7 +128,7 @@ class RedisChannel:
             return None
         with self._client.connections.errors:
             if self._pending[0].payload is None:
-                return FinishResult(frozenset(), self._take_delivered(self._pending.popleft().worker))
+                return self._with_delivered(self._pending.popleft().worker, _NOTHING)
             if not self._requests.ready:
                 self._requests.keep_alive()
                 return None
@@ -134,8 +137,7 @@ class RedisChannel:
                 reply = self._requests.read()
             except redis.exceptions.NoScriptError:  # the server's script cache was flushed
                 reply = self._resend(request)
-        result = finish_result(request.ends, reply)
-        return replace(result, claimed=[*self._take_delivered(request.worker), *result.claimed])
+        return self._with_delivered(request.worker, finish_result(request.ends, reply))
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         with self._client.connections.errors:
@@ -189,11 +191,11 @@ class RedisChannel:
     def _decline(self) -> None:
         """Withdraw the offer and release the jobs delivered for it: the worker has stopped claiming, as in a shutdown."""
         delivered, self._delivered = self._delivered, []
-        workers = {owner for owner, _ in delivered}
+        workers = {owner for owner, _, _ in delivered}
         if self._offered is not None:
             workers.add(self._offered.worker)
         for worker in workers:
-            ends = [Completion(job.id, job.claim, Released(_DECLINED_REASON)) for owner, job in delivered if owner == worker]
+            ends = [Completion(job.id, job.claim, Released(_DECLINED_REASON)) for owner, job, _ in delivered if owner == worker]
             self._client.run("finish_and_claim", *finish_arguments(worker, ends, None))
         self._offered = None
 
@@ -213,14 +215,17 @@ class RedisChannel:
             if not isinstance(message, bytes) or not message:
                 self._notified = True
             else:
-                self._delivered.append((channel.rpartition(b":")[2].decode(), records.delivered_job(message)))
+                self._delivered.append((channel.rpartition(b":")[2].decode(), *records.delivered_job(message)))
                 self._offered = None
         return kind
 
-    def _take_delivered(self, worker: str) -> list[Claimed]:
-        """Return the jobs delivered to this worker id. Jobs for an earlier id are dropped: their lease has expired."""
-        delivered, self._delivered = self._delivered, []
-        return [claimed for owner, claimed in delivered if owner == worker]
+    def _with_delivered(self, worker: str, result: FinishResult) -> FinishResult:
+        """Add the jobs delivered to this worker id. Jobs for an earlier id are dropped: their lease has expired."""
+        if not self._delivered:
+            return result
+        own, self._delivered = [(job, permits) for owner, job, permits in self._delivered if owner == worker], []
+        places = {job.id: permits for job, permits in own if permits}
+        return replace(result, claimed=[*(job for job, _ in own), *result.claimed], places={**places, **result.places})
 
     def _resend(self, request: PendingRequest) -> object:
         """Load the script and resend the request on a connection with no pending replies. Return the reply."""

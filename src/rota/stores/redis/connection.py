@@ -31,6 +31,8 @@ class Connection:
         """Whether the reply to a ping is due. It precedes those of the other commands."""
         self._messages: deque[object] = deque()
         """Published messages that arrived before the reply to a ping."""
+        self._is_drained = False
+        """Whether the driver's buffers are known to be empty."""
         try:
             connection.connect()  # type: ignore[no-untyped-call]
             _check_driver(connection)
@@ -102,10 +104,14 @@ class Connection:
     def ready(self) -> bool:
         """Whether a reply can be read without blocking. Raises if the connection is lost."""
         self._check_open()
+        if self._is_drained and self._poll is not None and not self._poll.poll(0):  # the driver's check costs five times more
+            return bool(self._messages)
+        self._is_drained = False
         while not self._messages and self._connection.can_read(timeout=0):
             if not self._pinged:
                 return True
             self._read_pong()
+        self._is_drained = not self._messages
         return bool(self._messages)
 
     @property
@@ -175,6 +181,7 @@ class Connection:
             self.deadline.restart()
 
     def _read(self) -> object:
+        self._is_drained = False
         try:
             return self._connection.read_response(disable_decoding=True)
         except redis.TimeoutError as error:
@@ -187,7 +194,7 @@ class Connection:
 
     def _check_open(self) -> None:
         """Raise if closed. The driver would silently reconnect, losing pending replies and subscriptions."""
-        if self.closed:
+        if self._connection._sock is None:
             raise redis.ConnectionError("the connection was closed")
 
 

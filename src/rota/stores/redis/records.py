@@ -22,6 +22,7 @@ from rota.model import (
     Lost,
     NewJob,
     PauseRow,
+    Permits,
     Promoted,
     Reaped,
     Released,
@@ -112,6 +113,8 @@ _ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = (
     str(Fields.__struct_fields__.index(name) + 1) for name in ("args", "context", "result", "reason", "progress")
 )
 """The numbers of the fields whose text may be stored out of line."""
+_PAIR = b"\x92"
+_with_permits = msgpack.Decoder(tuple[JobReply, Permits]).decode
 _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
@@ -291,9 +294,10 @@ def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
     return kind, channel, values
 
 
-def delivered_job(message: bytes) -> Claimed:
-    """Decode a job that was claimed for a worker on insert and delivered by notification."""
-    return claimed(_job_reply(message))
+def delivered_job(message: bytes) -> tuple[Claimed, Permits]:
+    """Decode a job that was claimed for a worker on insert and delivered by notification, and the permits that it took."""
+    reply, permits = _with_permits(message) if message.startswith(_PAIR) else (_job_reply(message), ())
+    return claimed(reply), permits
 
 
 def claimed(reply: JobReply) -> Claimed:

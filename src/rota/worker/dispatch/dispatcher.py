@@ -266,7 +266,8 @@ class Dispatcher:
             quarantine.step(stored=not (self._requests or self._completer.pending or self._transactional.attempts))
         if not self._shutdown.begun:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0 or quarantine.alone is not None)
-            release_jobs(self._slots, self._slots.take_waiting_in(self._poller.queues.paused), "its queue was paused")
+            if queues := self._poller.queues.paused:
+                release_jobs(self._slots, self._slots.take_waiting_in(queues), "its queue was paused")
             if tasks := self._poller.queues.paused_tasks:
                 release_jobs(self._slots, self._slots.take_waiting_in(frozenset(), tasks), "its task was paused")
             self._poller.promote(share=self._slots.load > 0 and getattr(channel, "wakes_one", False))
@@ -286,6 +287,7 @@ class Dispatcher:
         self._channel = channel
         self._fetcher.max_requests = channel.ahead
         self._fetcher.claims_plain = getattr(channel, "claims_plain", False)
+        self._fetcher.delivers = getattr(channel, "delivers", False)
         self._poller.notify()  # for jobs that arrived while there was no channel
         self._poller.update()
 
@@ -330,20 +332,25 @@ class Dispatcher:
 
     def _post(self, channel: WorkerChannel) -> None:
         """Send buffered outcomes and a claim request, if there are any."""
+        worker = self._registration.id
+        if self._slots.ended or self._completer.pending:
+            self._prepare_outcomes(worker)
+        self._claims().exchange(channel, worker)
+        self._fetcher.update_wake_threshold()
+
+    def _prepare_outcomes(self, worker: str) -> None:
+        """Buffer the new outcomes, and write what must be stored before them."""
         for attempt, outcome in self._completer.add_all(self._slots.take_outcomes()):
             self.job_logs.save_ended([(attempt, outcome)])
             self._transactional.add(attempt, outcome)
         for outcomes in self._completer.pending.values():
             self.job_logs.save_ended(outcomes)
-        worker = self._registration.id
         if NOBODY in self._completer.pending:  # these outcomes end no claim, so the store must not be left with one
             self._reconciler.begin()
         for previous in [id for id in self._completer.pending if id != worker]:  # claimed under a lease that has been lost
             self._completer.write_singly(previous)
         self._completer.check_read_sets(worker)
         self._completer.write_progress(worker)
-        self._claims().exchange(channel, worker)
-        self._fetcher.update_wake_threshold()
 
     def _claims(self) -> Claims:
         return self._limit_claims if self._poller.admits else self._plain_claims

@@ -72,6 +72,8 @@ class Fetcher:
         self.limit_prefetch = LimitPrefetch()
         self.claims_plain = False
         """Whether the channel implements `ClaimRequest.plain_only`."""
+        self.delivers = False
+        """Whether it implements `PlainOnly.deliverable`."""
         self.expects_plain = True
         """Whether the last claim that found jobs needed no `Store.admit`, so that the next one tries without it."""
         self.awaits_limit = False
@@ -87,10 +89,10 @@ class Fetcher:
 
     def claim_request(self, worker: str, finishing: bool) -> ClaimRequest | None:
         """Return the claim to send now, if any."""
-        request = None if self._shutdown.begun else self._poller.claim_request(self.claim_size(), finishing)
-        return (
-            request if request is None or request.worker == worker else None
-        )  # the worker may just have rejoined with a new id
+        if self._shutdown.begun or not (self._released or self._poller.wants_claim(finishing)):
+            return None
+        request = self._poller.claim_request(self.claim_size(), finishing)
+        return request if request is None or request.worker == worker else None  # it may just have rejoined with a new id
 
     def handover_request(self, worker: str, terms: Handover, ended: int) -> ClaimRequest | None:
         """Return the claim that takes over the permits of `ended` jobs, if the worker can start more."""
@@ -124,15 +126,21 @@ class Fetcher:
     def idle_request(self) -> ClaimRequest | None:
         """Return a claim of plain jobs, if this worker is idle and can make one."""
         request = self._poller.request_on_notify(self.claim_size())
-        return None if request is None or self._shutdown.begun else self.plain_only(request)
+        return None if request is None or self._shutdown.begun else self.plain_only(request, when_idle=True)
 
-    def plain_only(self, request: ClaimRequest) -> ClaimRequest | None:
+    def deliverable(self) -> Mapping[str, tuple[str, int]]:
+        """Return the tasks with a limit whose jobs the store may deliver. Such a job must not wait for a slot."""
+        limits = self._app.limit_registry
+        return limits.deliverable if self.delivers and limits is not None and self._slots.free else {}
+
+    def plain_only(self, request: ClaimRequest, *, when_idle: bool = False) -> ClaimRequest | None:
         """Return the request as a claim of plain jobs, or `None` if only `Store.admit` can serve it."""
         rotation, limits = request.rotation, self._app.limit_registry
         if not self.claims_plain or request.skip_tasks or (rotation is not None and rotation.weights):
             return None
         names, tasks = ((), ()) if limits is None else (limits.handover.names, limits.task_names)
-        return replace(request, slots=request.limit, rotation=None, plain_only=PlainOnly(names, tasks, rotation is not None))
+        terms = PlainOnly(names, tasks, rotation is not None, self.deliverable() if when_idle else {})
+        return replace(request, slots=request.limit, rotation=None, plain_only=terms)
 
     def awaits_plain_claim(self) -> bool:
         """Return whether a claim of plain jobs is pending."""
@@ -174,6 +182,8 @@ class Fetcher:
 
         `permits` is keyed by job id.
         """
+        if not claimed:
+            return []
         tasks = self._app.tasks
         known = self.attempts(claimed, worker, permits)
         rejected: list[EndedAttempt] = []
@@ -267,7 +277,7 @@ class Fetcher:
         return self._released or self.quarantine.alone is not None
 
     def _requested(self) -> int:
-        return sum(each.claim.limit for each in self._requests if each.claim is not None)
+        return sum(each.claim.limit for each in self._requests if each.claim is not None) if self._requests else 0
 
     def _start(self, ready: list[Attempt]) -> None:
         """Start these attempts. A single one runs in this thread: waking another adds a tenth to an idle worker's latency.

@@ -180,7 +180,7 @@ class LimitClaims:
         self._contended |= admission.held > 0
         fetcher.awaits_limit = admission.next_in is not None
         if admission.claimed and not (admission.held or admission.reserved or admission.next_in == 0):
-            limited = self._limits.task_names
+            limited = set(self._limits.task_names).difference(fetcher.deliverable() if self._poller.asleep else ())
             plain = not any(job.fair is not None or job.task in limited for job in admission.claimed)
             fetcher.expects_plain = plain and fetcher.plain_only(request) is not None
 

@@ -103,9 +103,13 @@ class Poller:
             if self._limits or self.queues.discover():
                 self._expect_jobs()
 
+    def wants_claim(self, finishing: bool) -> bool:
+        """Return whether to claim. An idle worker is notified of new jobs, so it need not claim after each job."""
+        return self.should_claim or (finishing and (self.promoter.in_chain or not self.asleep))
+
     def claim_request(self, size: int, finishing: bool) -> ClaimRequest | None:
-        """Return the claim to send, if any. An idle worker is notified of new jobs, so it need not claim after each job."""
-        if size <= 0 or not (self.should_claim or (finishing and (self.promoter.in_chain or not self.asleep))):
+        """Return the claim to send, if any."""
+        if size <= 0 or not self.wants_claim(finishing):
             return None
         if self.queues.refresh_if_stale():
             self._expect_jobs()

@@ -10,7 +10,7 @@
 -- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then also has whether the claim needs
 -- `admit`, and the time until a partition has capacity.
 --
--- `offer` is [queues, skip_paused, limited] to make an offer, true to keep the current one, and false to withdraw it.
+-- `offer` is [queues, skip_paused, limited, deliverable] to make an offer, true to keep the current one, and false to withdraw it.
 
 local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, END_LOOKS = 1, 2, 3, 4, 5, 6, 7, 8
 local END_REASON, END_RESULT, END_KIND, END_MESSAGE, END_TRACE = 9, 10, 11, 12, 13
@@ -25,7 +25,7 @@ local awaited_successes = {} -- [id, result] of the plain jobs that links wait f
 if not offer then
   call('HDEL', OFFERS, worker)
 elseif offer ~= true then
-  make_offer(worker, unpack(offer, 1, 3))
+  make_offer(worker, unpack(offer, 1, 4))
 end
 
 -- Return a plain job with permits cut off after its claim number, and the suffix for its finished form without permits.

@@ -5,7 +5,8 @@
 -- For a single job, the batching in `insert` costs more than the writes, so this script writes directly and builds keys inline.
 -- It checks the transfer lock itself.
 --
--- If the queue is empty and an idle worker has offered to run the job, it is claimed for that worker and delivered to it.
+-- If the queue is empty and an idle worker has offered to run the job, it is claimed for that worker and delivered to it. The
+-- message is the job's reply, or [reply, permits].
 
 local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
@@ -32,13 +33,26 @@ local function deliver()
   local MAX_OFFER_AGE = 10 * 1000000 -- an older offer may be from a hung worker; a healthy one renews it
   local offers, leases, channel_prefix = base .. ':offers', base .. ':leases', base .. ':ring:'
 
-  local function offer_applies(queues, since, plain_queues, limited)
+  -- Return whether a limit without a key admits a job now, and holds none that must come first.
+  local function has_free_permit(name, declared)
+    local running, held, closed = unpack(call('HMGET', partition_key(name .. '\0'), 'running', 'held', 'closed'))
+    local size = tonumber(call('HGET', LIMITS, name)) or declared
+    return not held and (tonumber(closed) or 0) <= now and (tonumber(running) or 0) < size
+  end
+
+  -- Also returns the job's permits, if it needs any.
+  local function offer_applies(queues, since, plain_queues, limited, deliverable)
     if not input[1] and now - since > MAX_OFFER_AGE then return false end -- age is meaningless with a simulated clock
+    local permits
     for _, each in ipairs(limited or {}) do
-      if each == task then return false end
+      if each == task then
+        local limit = deliverable and deliverable[task]
+        if not (limit and has_free_permit(limit[1], limit[2])) then return false end
+        permits = {{limit[1], ''}}
+      end
     end
     for _, each in ipairs(plain_queues or queues) do
-      if each == queue then return true end
+      if each == queue then return true, permits end
     end
   end
 
@@ -53,11 +67,16 @@ local function deliver()
   local found = call('HRANDFIELD', offers, 8, 'WITHVALUES')
   for at = 1, #found, 2 do
     local worker = found[at]
-    if offer_applies(cmsgpack.unpack(found[at + 1])) and tonumber(call('ZSCORE', leases, worker) or 0) > now then
+    local applies, permits = offer_applies(cmsgpack.unpack(found[at + 1]))
+    if applies and tonumber(call('ZSCORE', leases, worker) or 0) > now then
       call('HDEL', offers, worker)
-      local channel = channel_prefix .. worker
-      if listens_here(channel) and call(PUBLISH, channel, REPLY_HEAD .. id .. NIL .. packed) > 0 then
-        local updated = packed .. '\1' .. pack(worker, now)
+      local channel, message = channel_prefix .. worker, REPLY_HEAD .. id .. NIL .. packed
+      if listens_here(channel) and call(PUBLISH, channel, permits and array(2) .. message .. pack(permits) or message) > 0 then
+        local updated = packed .. '\1' .. claim_template(worker, permits).tail
+        local partition = permits and permits[1][1] .. '\0'
+        if partition and call('HINCRBY', partition_key(partition), 'running', 1) == 1 then
+          call('ZADD', PARTITIONS, 0, partition)
+        end
         call('SET', job_key(id), updated)
         call('HSET', base .. ':running:' .. worker, id, updated)
         state = 'running'

@@ -1,5 +1,5 @@
 -- flags: none
--- Offer to run the next job inserted into one of these queues: [now, worker, queues, skip_paused, limited].
+-- Offer to run the next job inserted into one of these queues: [now, worker, queues, skip_paused, limited, deliverable].
 
-make_offer(input[2], input[3], input[4], input[5])
+make_offer(unpack(input, 2, 6))
 return pack(nil)

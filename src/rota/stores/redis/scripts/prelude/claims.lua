@@ -15,12 +15,12 @@ local function unpaused(queues)
 end
 
 -- Offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the worker withdraws
--- it or a queue is paused, and for a few seconds at most. It leaves out the `limited` tasks. Producers of earlier releases cannot
--- do that, and read only the first list of queues.
-local function make_offer(worker, queues, skip_paused, limited)
+-- it or a queue is paused, and for a few seconds at most. It leaves out the `limited` tasks, except as `PlainOnly.deliverable`
+-- allows. Producers of earlier releases read only the first values: the first list of queues, or all but `deliverable`.
+local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end
-  call('HSET', OFFERS, worker, limited and pack({}, now, queues, limited) or pack(queues, now))
+  call('HSET', OFFERS, worker, limited and pack({}, now, queues, limited, deliverable) or pack(queues, now))
 end
 
 -- Return the data shared by all jobs that a worker claims with these permits, or with none.

@@ -1,0 +1,188 @@
+"""What a plain job costs its worker, counted without a clock, and how claims adapt to the store's round trip.
+
+A feature must not ask every job a question. If a count grows, decide the matter once for each task or claim instead.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import pytest
+
+import rota
+from rota import Rota
+from rota.execution.history import HistoryRecorder
+from rota.worker import Worker
+from rota.worker.dispatch.completer import Completer
+from simulation.kernel import Kernel
+from simulation.network import Link, Weather
+from simulation.world import RemoteApp
+
+SOURCE = str(Path(rota.__file__).parent)
+INSTRUCTIONS = {"backlog": 1_175, "alone": 17_450}
+"""Rota's own bytecode instructions for each job, on Python 3.11. Lower them when they fall."""
+
+
+@dataclass
+class Site:
+    """A worker of 8 slots, whose app also has a limit, and the calls that it makes to its store."""
+
+    kernel: Kernel
+    producer: Rota
+    seconds: float = 0.0
+    """How long a job takes."""
+    calls: Counter[str] = field(default_factory=Counter)
+    started: list[int] = field(default_factory=list)
+
+    def start(self, latency: float = 0.0005, **options: Any) -> None:
+        link = Link(self.kernel, "worker", self.producer.store, 60, self._call, Counter())
+        link.weather, link.ahead = Weather(latency), 2
+        app = RemoteApp("memory://", history=False)
+        app.link = link
+        app.task(name="plain", **options)(self._run)
+        app.task(name="limited", concurrency=50)(self._run)
+        self.kernel.spawn(link.process, Worker(app, concurrency=8, lease=60, poll=1).start)
+
+    def enqueue(self, jobs: int, **options: Any) -> None:
+        self.producer.task(lambda number: None, name="plain", **options).enqueue_many((number,) for number in range(jobs))
+
+    def wait_for(self, jobs: int) -> None:
+        until = self.kernel.now + 60
+        while len(self.started) < jobs:
+            assert self.kernel.now < until
+            self.kernel.sleep(0.001)
+
+    def _run(self, number: int) -> None:
+        self.started.append(number)
+        if self.seconds:
+            self.kernel.sleep(self.seconds)
+
+    def _call(self, link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+        self.calls[name] += 1
+        return method(*args)
+
+
+@pytest.fixture(autouse=True)
+def no_line_per_job(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("WARNING", "rota")
+
+
+def simulate(scenario: Callable[[Site], object]) -> None:
+    kernel = Kernel(0)
+    with Rota("memory://", history=False) as producer, kernel.installed():
+        history = HistoryRecorder.of(producer.store, True, producer.now, resends=False)
+        # The history's thread does not run in the simulation, but the completer's part counts.
+        with patch("rota.worker.dispatch.dispatcher.Completer", lambda *parts: Completer(*parts[:-1], history)):
+            kernel.run(lambda: scenario(Site(kernel, producer)))
+
+
+@contextmanager
+def counting() -> Iterator[Counter[str]]:
+    """Count the instructions in Rota's functions that are called during the block."""
+    counts: Counter[str] = Counter()
+
+    def count(frame: Any, event: str, _: object) -> Any:
+        if not frame.f_code.co_filename.startswith(SOURCE):
+            return None
+        frame.f_trace_opcodes, frame.f_trace_lines = True, False
+        counts[frame.f_code.co_qualname] += event == "opcode"
+        return count
+
+    before = sys.gettrace()
+    sys.settrace(count)
+    try:
+        yield counts
+    finally:
+        sys.settrace(before)
+
+
+def check_instructions(case: str, counts: Counter[str], jobs: int) -> None:
+    each = {name: round(count / jobs) for name, count in counts.most_common(25)}
+    if sys.version_info[:2] == (3, 11):  # each version has other instructions
+        assert 0.96 * INSTRUCTIONS[case] <= counts.total() // jobs <= INSTRUCTIONS[case], each
+
+
+def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:
+    def scenario(site: Site) -> None:
+        site.enqueue(3_000)
+        with counting() as counts:
+            site.start()
+            site.wait_for(3_000)
+        check_instructions("backlog", counts, 3_000)
+        assert site.calls.total() <= 28, site.calls
+
+    simulate(scenario)
+
+
+def test_a_job_that_arrives_alone_costs_no_more_than_it_did() -> None:
+    def scenario(site: Site) -> None:
+        site.start()
+        site.kernel.sleep(2)
+        task = site.producer.task(lambda number: None, name="plain")
+        site.calls.clear()
+        with counting() as counts:
+            for number in range(100):
+                task.enqueue(number)
+                site.kernel.sleep(0.02)
+        assert len(site.started) == 100
+        check_instructions("alone", counts, 100)
+        assert site.calls.total() <= 420, site.calls
+
+    simulate(scenario)
+
+
+@pytest.mark.parametrize("latency", [0.0005, 0.01, 0.02])
+def test_slots_stay_busy_with_a_distant_store(latency: float) -> None:
+    def scenario(site: Site) -> None:
+        site.seconds = 0.004
+        site.enqueue(4_000)
+        site.start(latency)
+        site.wait_for(2_000)
+        since = site.kernel.now
+        site.wait_for(3_500)
+        assert site.kernel.now - since < 1.1 * 1_500 * site.seconds / 8
+
+    simulate(scenario)
+
+
+def test_slow_jobs_are_not_prefetched_from_a_distant_store() -> None:
+    def scenario(site: Site) -> None:
+        site.seconds = 2
+        site.enqueue(100)
+        site.start(latency=0.1)
+        site.wait_for(40)
+        assert len(site.producer.jobs(status="running")) == 8
+
+    simulate(scenario)
+
+
+def test_an_urgent_job_overtakes_a_backlog_in_a_distant_store() -> None:
+    def scenario(site: Site) -> None:
+        site.seconds = 0.004
+        site.enqueue(4_000)
+        site.start(latency=0.02)
+        site.wait_for(2_000)
+        since = site.kernel.now
+        site.producer.tasks["plain"].using(priority=1).enqueue(-1)
+        while -1 not in site.started:
+            site.kernel.sleep(0.01)
+        assert site.kernel.now - since < 0.3
+
+    simulate(scenario)
+
+
+def test_jobs_that_start_together_share_the_record_of_their_starts() -> None:
+    def scenario(site: Site) -> None:
+        site.enqueue(800, max_attempts=1)
+        site.start(max_attempts=1)
+        site.wait_for(800)
+        assert 100 <= site.calls["record_starts"] <= 400
+
+    simulate(scenario)
