@@ -83,8 +83,7 @@ class DjangoConnection:
 
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
-            # Django is in autocommit mode outside atomic blocks.
-            with transaction.atomic(self.native.alias) if self.native.get_autocommit() else nullcontext():
+            with self._in_transaction():
                 return self._execute(steps, dialect)
         except TransactionManagementError:  # its message already explains that the atomic block has failed
             raise
@@ -98,6 +97,24 @@ class DjangoConnection:
     def pending_callbacks(self) -> list[Callable[[], object]]:
         """Return the `on_commit` callbacks of the open transaction."""
         return [call for _, call, *_ in self.native.run_on_commit]
+
+    @contextmanager
+    def _in_transaction(self) -> Iterator[None]:
+        """Join the caller's transaction or, if there is none, begin one according to the connection's settings."""
+        if self.native.get_autocommit():  # the default outside atomic blocks
+            with transaction.atomic(self.native.alias):
+                yield
+        elif self.system != "sqlite" or self.native.connection.in_transaction:
+            yield
+        else:
+            # sqlite3 begins no transaction for a savepoint, whose release would then commit.
+            with self.native.cursor() as cursor:
+                cursor.execute(f"begin {self.native.settings_dict['OPTIONS'].get('transaction_mode') or ''}")
+            try:
+                yield
+            except BaseException:
+                self.native.connection.rollback()  # the transaction contains none of the caller's work
+                raise
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
