@@ -92,7 +92,7 @@ async def post(context: Context) -> Response:
     is_alone = client.hooks.has_enqueue or context.app.eager or client.defers_jobs() or not _takes_plain_json(task)
     each = _Post(context, task, body)
     if is_alone or len(body) > _MAX_SHARED_BODY:
-        await client.in_thread(lambda: _prepare(context.app, [each]))
+        await client.in_thread(lambda: _prepare(context.app, [each]), may_wait=HEADER in context.request.headers)
     else:
         await _shared.submit(context.app, each)
     if each.outcome is None and each.stored is None:
@@ -101,7 +101,7 @@ async def post(context: Context) -> Response:
         else:
             each.stored = [await client.aenqueue(each.jobs[0])]  # concurrent requests share a commit
     if each.outcome is None:
-        await client.in_thread(lambda: _finish(context.app, [each]))
+        await client.in_thread(lambda: _finish(context.app, [each]), may_wait=not (each.once is None or each.once.is_atomic))
     if isinstance(each.outcome, Exception):
         raise each.outcome
     assert each.outcome is not None
@@ -167,6 +167,13 @@ def _prepare(app: Rota, posts: list[_Post]) -> None:
 
 def _finish(app: Rota, posts: list[_Post]) -> None:
     """Read the stored jobs back, and give each request its response."""
+
+    def confirm(each: _Post) -> None:
+        if each.once is not None and not each.once.is_atomic and each.jobs:
+            own, each.jobs = {job.id for job in each.jobs}, []
+            each.stored = [Job(app._client, id, None, id not in own) for id in each.once.confirm(own)]
+
+    _for_each(posts, confirm)
     rows: dict[str, JobRow] = {}
     if app.eager:
         rows = {job.id: job.row for each in posts for job in each.stored or ()}

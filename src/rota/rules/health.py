@@ -391,7 +391,7 @@ def unconfirmed_jobs(jobs: Sequence[JobRow]) -> list[Problem]:
     return [
         Problem(
             ProblemKind.UNCONFIRMED,
-            f"jobs of {task}, such as {examples[task]}, are due in the year 2200, because the HTTP API of Rota 0.2 did not "
+            f"jobs of {task}, such as {examples[task]}, are due in the year 2200, because the HTTP API did not "
             "complete their request: repeat the request, or delete each job whose key another job has, and run the "
             "others",
             number,

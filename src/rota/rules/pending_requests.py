@@ -1,4 +1,4 @@
-"""Recognizes the jobs that the HTTP API of Rota 0.2 stored for an `Idempotency-Key`, and had yet to confirm."""
+"""Recognizes the jobs of an `Idempotency-Key` that the HTTP API has yet to confirm; see `rota.http.earlier_requests`."""
 
 from __future__ import annotations
 

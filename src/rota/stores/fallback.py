@@ -80,7 +80,6 @@ _REFUSALS = {
     "prune_tasks": "the store {url} does not support a retention for one task: set it on the app, or use another store",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
     "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
-    "used_keys": "the store {url} does not support `Idempotency-Key`: omit it, or use another store",
     "with_links": "the store {url} cannot list workflows: use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
@@ -112,7 +111,6 @@ def check_options(store: Store, job: NewJob) -> None:
         (job.sequence, "links", "sequence"),
         (job.fair, "backlogs", "fair"),
         (job.key_for, "find_keys", "key_until"),
-        (job.request, "used_keys", "Idempotency-Key"),
     ):
         if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
