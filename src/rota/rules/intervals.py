@@ -20,7 +20,7 @@ from rota.rules.times import load_zone, timestamp_of, zone_name
 _EXPRESSION = re.compile(r"\s*@every\s+(.+?)(?:\s+in\s+(\S+))?\s*", re.IGNORECASE | re.DOTALL)
 _UNITS = (("d", 86_400), ("h", 3_600), ("min", 60), ("s", 1))
 _WORDS = (("week", 604_800), ("day", 86_400), ("hour", 3_600), ("minute", 60), ("second", 1))
-_DAY: Micros = 86_400 * SECOND
+DAY: Micros = 86_400 * SECOND
 
 
 class Every:
@@ -54,7 +54,7 @@ class Every:
             raise ConfigError(f"interval={brief(interval)}: pass a whole number of seconds, from one second to under a century")
         self._bounds = bounds_of(start, until)
         self.start, self.zone = self._bounds.start, zone_name(zone)
-        if self.zone != "UTC" and self.interval % _DAY:
+        if self.zone != "UTC" and self.interval % DAY:
             raise ConfigError(
                 f"interval={brief(interval)} is elapsed time, so it has no time zone: omit {self.zone}, or use whole days or a "
                 "cron expression"

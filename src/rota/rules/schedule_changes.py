@@ -13,7 +13,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRecords, StoredSchedule
 from rota.rules.cron import Cron
-from rota.rules.intervals import Every, interval_and_zone
+from rota.rules.intervals import DAY, Every, interval_and_zone
 from rota.rules.options import check_attempts, check_name, check_priority
 from rota.rules.schedule_bounds import split_bounds
 from rota.rules.schedule_options import inherited, inheriting
@@ -50,19 +50,22 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     """The options that follow the task from now on."""
 
     def timing(self, name: str, old: StoredSchedule | None = None) -> Timing:
-        """Bounds that `when` does not have stay, except the start of an interval that is replaced."""
+        """What is not given stays, except a zone that a new interval cannot have."""
         was, old_start, old_until = split_bounds("" if old is None else old.state.cron)
         when, start, until = split_bounds(was if self.when is None else self.when)
-        if self.when is not None and (interval_and_zone(was) or interval_and_zone(when)):
-            old_start = None
         start = start or (old_start if self.start is None else self.start)
         until = until or (old_until if self.until is None else self.until)
         catch_up = self.catch_up if self.catch_up is not None else 3600 if old is None else old.catch_up / SECOND
         options: dict[str, Any] = {"name": name, "catch_up": catch_up, "start": start or None, "until": until or None}
-        if (every := interval_and_zone(when)) is not None:
-            is_written = self.when is not None and every[1] != "UTC"
-            return Every(every[0], zone=every[1] if is_written else self.zone or every[1], **options)
-        return Cron(when, zone=self.zone or ("UTC" if old is None else old.state.zone), **options)
+        zone = self.zone or ("UTC" if old is None else old.state.zone)
+        if (every := interval_and_zone(when)) is None:
+            return Cron(when, zone=zone, **options)
+        if self.when is not None:
+            if when.rstrip().endswith(every[1]):  # the expression names its zone
+                zone = every[1]
+            elif not self.zone and not (start and Every(every[0]).interval % DAY == 0):
+                zone = "UTC"
+        return Every(every[0], zone=zone, **options)
 
     def job(self, old: NewJob) -> NewJob:
         key = old.key if self.key is None else check_name("key", self.key) if self.key else None

@@ -180,7 +180,7 @@ def add(ctx: click.Context, /, **given: Any) -> None:
 def edit(ctx: click.Context, /, **given: Any) -> None:
     """Change the stored schedule NAME of TASK, and show its next runs. What is not given stays as it is.
 
-    ARGS, --json-args and --kwargs together replace all arguments. A new time counts from now.
+    ARGS, --json-args and --kwargs together replace all arguments. A new interval counts from the start, or else from now.
 
     \b
     Examples:
