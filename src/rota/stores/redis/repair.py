@@ -142,7 +142,8 @@ class Repair:
 
     def _repair_indexes(self) -> Iterator[int]:
         """Remove stale entries from the indexes."""
-        for kind, name in (("ZSCAN", "keyed"), ("HSCAN", "keys")):
+        versions = [("ZSCAN", f"version_group:{group}") for group in names(self._client, "version_groups")]
+        for kind, name in (("ZSCAN", "keyed"), ("HSCAN", "keys"), *versions):
             for _ in self._scan_index(kind, name):
                 yield 0
         for state in State:

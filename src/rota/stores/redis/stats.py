@@ -116,7 +116,7 @@ def waitlists(client: Client, kind: str, names: Sequence[str]) -> Iterator[tuple
 
 
 def names(client: Client, kind: str) -> list[str]:
-    """Return the names of the waitlists of one kind, "queued" or "held"."""
+    """Return the names in a set: the waitlists of one kind, "queued" or "held", or the "version_groups"."""
     found: set[bytes] = set()
     cursor = b"0"
     while True:

@@ -8,10 +8,11 @@ import pytest
 from redis import Redis
 
 from rota._utils.clock import SECOND
-from rota.model import Filter, NewJob, RepairPhase, RepairProgress, Report, State, Transition
+from rota.model import Filter, NewJob, RepairPhase, RepairProgress, Report, Snoozed, State, Transition
 from rota.stores.base import Store
+from rota.stores.fallback import extended
 from rota.stores.redis import repair
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, ids, join, new, put, running, state
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, finish, ids, join, new, put, running, state
 from rota.testing.contract.limit_helpers import admit_all, completion_of, job, join_worker, mail, running_and_held
 from stores.redis.repair.damage import (
     DAY,
@@ -58,6 +59,37 @@ def test_a_key_that_was_deleted_comes_back_as_it_was(server: RedisServer, store:
     after = everything(server)
     assert {key for key in before if after.get(key) != before[key]} == set()
     assert after.keys() == before.keys()
+
+
+def versioned(store: Store) -> str:
+    """Store a waiting job of version 2, and return its id."""
+    worker = join(store)
+    job = running(store, worker)
+    assert extended(store).pin_version(worker, job.id, job.claim, 2) == 2
+    finish(store, worker, job, Snoozed(MINUTE))
+    return job.id
+
+
+@pytest.mark.parametrize("pattern", ["version_groups", "version_group:*", "expiring", "items:*"])
+def test_the_indexes_of_versions_expiry_and_batches_come_back(
+    server: RedisServer, store: Store, keys: Redis, pattern: str
+) -> None:
+    versioned(store)
+    put(store, new(expires=HOUR), new(delay=MINUTE, context=f'{{"rota.batch":["ab",10,{MINUTE}]}}'))
+    before = everything(server)
+    mend(store)
+    assert told(store) == []
+    assert keys.delete(*keys.scan_iter("{rota}:" + pattern)) == 1
+    mend(store)
+    assert everything(server) == before
+
+
+def test_a_deleted_job_leaves_the_index_of_its_version(store: Store, keys: Redis) -> None:
+    for id, left in (versioned(store), [1]), (versioned(store), []):
+        keys.delete(job_key(id))
+        mend(store)
+        assert [count.jobs for count in extended(store).version_counts()] == left
+    assert list(keys.scan_iter("{rota}:version_group*")) == []
 
 
 def test_a_workers_running_jobs_that_were_deleted_come_back(server: RedisServer, store: Store, keys: Redis) -> None:

@@ -34,7 +34,7 @@ local function sample_is_intact()
   fetch(ids)
   for _, id in ipairs(ids) do
     local job = load(id)
-    if not (job and is_indexed(id, job) and is_key_indexed(id, job)) then return false end
+    if not (job and is_indexed(id, job) and is_key_indexed(id, job) and is_in_waiting_indexes(id, job)) then return false end
   end
   return true
 end

@@ -4,7 +4,7 @@
 
 local kind, name, cursor, scan_count = unpack(input, 2, 5)
 local key = base .. ':' .. name
-local worker = name:match('^running:(.*)$')
+local worker, group = name:match('^running:(.*)$'), name:match('^version_group:(.*)$')
 
 local function id_of(member, value)
   if key == KEY_INDEX then return member:match('(%Z*)$') end
@@ -15,6 +15,7 @@ end
 local function belongs(id, member, job)
   if key == KEY_INDEX then return job[KEY] and key_member(job[KEY], id) == member end
   if key == UNIQUE_KEYS then return job[KEY] and not FINAL[job[STATE]] and job[TASK] .. '\0' .. job[KEY] == member end
+  if group then return waiting_version_group(job) == group end
   return state_index(job) == key
 end
 
@@ -41,5 +42,9 @@ for number, id in ipairs(ids) do
   elseif not call('ZSCORE', ALL, id) then
     add(ALL, 0, id)
   end
+end
+if group then
+  flush()
+  if call('EXISTS', key) == 0 then call('SREM', VERSION_GROUPS, group) end
 end
 return done(pack(scanned[1]))

@@ -26,6 +26,11 @@ local function repair_job(id, job, packed)
     found = found + 1
   end
   if job[FAIR] and (state == 'queued' or state == 'held') then Turns.join(Turns.band(job), job[FAIR], job[DUE], id) end
+  if not is_in_waiting_indexes(id, job) then
+    if job[TASK_VERSION] then index_version(id, job, true) end
+    if job[EXPIRES] then add(EXPIRING, job[EXPIRES], id) end
+    if job[BATCH] then add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id) end
+  end
   if not is_key_indexed(id, job) then
     add(KEY_INDEX, 0, key_member(job[KEY], id))
     if not FINAL[state] and call('HEXISTS', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) == 0 then acquire_key(id, job) end

@@ -91,10 +91,12 @@ end
 -- Return the name of a held job's waitlist. It includes the queue and task, so that these can be read separately in order.
 local function held_waitlist(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. Partitions.name(job[PARTITION]) end
 
+local function version_group(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION] end
+
 -- Add a job that has a version to its group in VERSION_GROUPS, or remove it.
 local function index_version(id, job, waiting)
   if job[TASK_VERSION] == 1 then return end
-  local group = job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION]
+  local group = version_group(job)
   local key = version_group_key(group)
   if waiting then
     call('ZADD', key, job[DUE], id)

@@ -29,6 +29,20 @@ local function is_key_indexed(id, job)
   return FINAL[job[STATE]] or call('HEXISTS', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) == 1
 end
 
+local function is_waiting(job) return job[STATE] ~= 'running' and not FINAL[job[STATE]] end
+
+-- Return the group in VERSION_GROUPS that should contain a job, if any.
+local function waiting_version_group(job) return is_waiting(job) and (job[TASK_VERSION] or 1) > 1 and version_group(job) end
+
+-- Return whether a job is in the indexes of waiting jobs by version, expiry time and batch, as far as it belongs there.
+local function is_in_waiting_indexes(id, job)
+  if not is_waiting(job) then return true end
+  local group = waiting_version_group(job)
+  return (not group or call('ZSCORE', version_group_key(group), id) and call('SISMEMBER', VERSION_GROUPS, group) == 1)
+    and (not job[EXPIRES] or call('ZSCORE', EXPIRING, id))
+    and (not job[BATCH] or call('ZSCORE', items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id))
+end
+
 -- Return the number of jobs in the waitlists of one name, over all priorities.
 local function waitlist_length(kind, name)
   local total = 0
