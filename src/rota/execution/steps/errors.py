@@ -3,6 +3,9 @@
 An error that the task has caught is saved permanently, so that every replay takes the same branch. Among concurrent steps, that
 may not be known yet when the next step is saved. Such an error is replayed too, but forgotten if the run fails without having
 caught it.
+
+Errors, like typed values, are stored under names derived from the step's, so an older worker calls the step again. A version
+gate would instead stop that worker at the first caught error.
 """
 
 from __future__ import annotations

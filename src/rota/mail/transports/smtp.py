@@ -1,5 +1,7 @@
 """An SMTP session: sends the commands and turns the replies into a `Delivery` or an error."""
 
+# Async callers run `smtplib` in a thread: an async client would stall whenever its event loop is blocked.
+
 from __future__ import annotations
 
 import smtplib

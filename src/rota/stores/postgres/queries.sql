@@ -166,6 +166,7 @@ fair, losses, version, coalesce(spared, 0) as spared
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
 -- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
+-- Queues are read one by one because, before PostgreSQL 17, a condition on an array of queues loses the index order.
 -- Each queue is read from a position, [queue, priority, due, id], which is its start or where the last claim stopped. While any
 -- transaction holds a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities
 -- still come first. A newer job that is due before the last claimed one is found by the next claim from the start.

@@ -89,6 +89,7 @@ class Pacer:
             rates, misses = before.rates, before.misses + 1
             self._retried += 1
         spans = self._limits.cost_spans(job)
+        # The offset rests on the smallest delay seen, so a late reply shows as a missed start.
         start_at, on_time = self._offset.window(reserved.starts[job.id], 0.0)
         own = reserved.key_intervals
         gaps = {name: own.get((name, key)) or max(reserved.intervals[name], spans.get(name, 0)) for name, key in rates}

@@ -204,7 +204,10 @@ class EmbeddedWorker(Generic[AppT]):
         return serve
 
     def _after_fork(self) -> None:
-        """Reset the state in a forked child: the worker and its threads belong to the parent."""
+        """Reset the state in a forked child: the worker and its threads belong to the parent.
+
+        The worker does not restart here, or it would run in every process of a process pool.
+        """
         parent, self._pid = self._pid, os.getpid()
         self._lock = threading.Lock()
         self._environment = None

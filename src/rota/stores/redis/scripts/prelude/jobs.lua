@@ -59,7 +59,8 @@ local function plain_header(packed)
   if claim < 0x7f and excused < 0x80 and plain == 0xc3 then return packed:sub(from, at - 1), claim end
 end
 
--- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS.
+-- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS. Long text is stored separately, so that state
+-- changes do not copy it.
 local function set_text(id, job, field, text)
   if field == CONTEXT then job[BATCH] = text and text:match('^{"rota%.batch":%["(%x+)"') or nil end
   if text and #text > MAX_INLINE then
