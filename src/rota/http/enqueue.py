@@ -87,12 +87,12 @@ async def post(context: Context) -> Response:
     if kind != "application/json":
         raise HttpError(415, "send the body as JSON, with the header Content-Type: application/json")
     body = await context.body()
-    client = task.client
+    client, in_thread = task.client, context.app._client.in_thread
     # All else runs in threads: besides the store, validators, hooks and the functions that compute keys may block.
     is_alone = client.hooks.has_enqueue or context.app.eager or client.defers_jobs() or not _takes_plain_json(task)
     each = _Post(context, task, body)
     if is_alone or len(body) > _MAX_SHARED_BODY:
-        await client.in_thread(lambda: _prepare(context.app, [each]), may_wait=HEADER in context.request.headers)
+        await in_thread(lambda: _prepare(context.app, [each]), may_wait=HEADER in context.request.headers)
     else:
         await _shared.submit(context.app, each)
     if each.outcome is None and each.stored is None:
@@ -101,7 +101,7 @@ async def post(context: Context) -> Response:
         else:
             each.stored = [await client.aenqueue(each.jobs[0])]  # concurrent requests share a commit
     if each.outcome is None:
-        await client.in_thread(lambda: _finish(context.app, [each]), may_wait=not (each.once is None or each.once.is_atomic))
+        await in_thread(lambda: _finish(context.app, [each]), may_wait=not (each.once is None or each.once.is_atomic))
     if isinstance(each.outcome, Exception):
         raise each.outcome
     assert each.outcome is not None
