@@ -5,6 +5,7 @@ import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
@@ -414,3 +415,29 @@ def test_a_custom_store_recognizes_a_repeat_while_it_keeps_the_jobs(tmp_path):
         assert post(body, KEY).status_code == 409
         item = post({"args": [1], "options": options[2]}, KEY, "index").json()
         assert item["run_at"] == post({"args": [1], "options": options[2]}, task="index").json()["run_at"]
+
+
+def test_every_request_passes_on_its_context_variables():
+    """A task's first request is never handled together with others, so it takes a second one to show."""
+    tenant, seen = ContextVar("tenant", default="nobody"), []
+    with Rota("memory://", context=[tenant]) as app:
+
+        @app.task(name="note")
+        def note(number: int) -> None:
+            seen.append(tenant.get())
+
+        async def with_tenant(scope, receive, send):
+            tenant.set("acme")
+            await api(scope, receive, send)
+
+        api = Api(app, authorize=lambda _: Grant("ada"))
+        for number in range(2):
+            TestClient(with_tenant).post("/v1/tasks/note/jobs", json={"args": [number]})
+        app.drain()
+    assert seen == ["acme", "acme"]
+
+
+def test_a_job_expires_counted_from_its_run_at():
+    with serving() as (_, post):
+        job = post({"args": [1], "options": {"run_at": "2100-01-01T00:00:00Z", "expires": 60}}).json()
+        assert span(job, "expires_at", "run_at") == timedelta(seconds=60)

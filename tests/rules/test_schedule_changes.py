@@ -29,6 +29,12 @@ def test_an_edit_changes_only_the_given_fields():
     assert (edited(when="0 4 * * *").state.zone, edited(when="@every 5min").state.zone) == ("Europe/Berlin", "UTC")
 
 
+def test_removing_the_key_removes_the_options_that_need_it():
+    job = replace(STORED.stored.job, key_waiting=True, replace=True, max_delay=SECOND)
+    new = edited(replace(NONE, stored=replace(STORED.stored, job=job)), key="").job
+    assert (new.key_waiting, new.replace, new.max_delay) == (False, False, None)
+
+
 def test_an_option_is_inherited_until_it_is_given():
     follows = edited(inherit=("queue", "priority"))
     assert set(inherited(edited(replace(NONE, stored=follows), priority=1).job)) == {"queue"}

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from rota import ConfigError, NotSupported, Rota, current_job
-from stores.transactions.drivers import Undone
+from stores.transactions.drivers import Undone, an_engine
 
 
 async def step(own, name, work, within=False):
@@ -134,3 +134,19 @@ def test_step_within_is_refused_before_the_call_without_a_transaction(postgres_s
             app.drain()
             assert (job.refresh().status, calls) == ("failed", [])
             assert app.store.attempts(job.id)[0].failure.type.endswith(error.__name__)
+
+
+def test_step_within_joins_a_transaction_that_was_begun_by_hand_on_an_autocommit_engine(postgres_shop):
+    @postgres_shop.app.task(retry=0, max_attempts=2)
+    def order() -> None:
+        job = current_job()
+        with an_engine(postgres_shop.url, isolation_level="AUTOCOMMIT") as engine, engine.connect() as own:
+            own.exec_driver_sql("begin")
+            job.step_within(own, "order", lambda: own.exec_driver_sql(postgres_shop.order(job.attempt)).rowcount)
+            own.exec_driver_sql("rollback" if job.attempt == 1 else "commit")
+        if job.attempt == 1:
+            raise Undone
+
+    job = order.enqueue()
+    postgres_shop.app.drain()
+    assert (job.refresh().status, postgres_shop._look("select number from orders")) == ("succeeded", [(2,)])
