@@ -59,7 +59,8 @@ local function plain_header(packed)
   if claim < 0x7f and excused < 0x80 and plain == 0xc3 then return packed:sub(from, at - 1), claim end
 end
 
--- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS.
+-- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS. Long text is stored separately, so that state
+-- changes do not copy it.
 local function set_text(id, job, field, text)
   if field == CONTEXT then job[BATCH] = text and text:match('^{"rota%.batch":%["(%x+)"') or nil end
   if text and #text > MAX_INLINE then
@@ -91,10 +92,12 @@ end
 -- Return the name of a held job's waitlist. It includes the queue and task, so that these can be read separately in order.
 local function held_waitlist(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. Partitions.name(job[PARTITION]) end
 
+local function version_group(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION] end
+
 -- Add a job that has a version to its group in VERSION_GROUPS, or remove it.
 local function index_version(id, job, waiting)
   if job[TASK_VERSION] == 1 then return end
-  local group = job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION]
+  local group = version_group(job)
   local key = version_group_key(group)
   if waiting then
     call('ZADD', key, job[DUE], id)
