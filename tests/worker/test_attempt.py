@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import rota
+from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, Attempt, Phase, Reservation, not_started
 from rota.model import Claimed
@@ -16,8 +17,8 @@ from rota.rules.outcomes import Interrupted, Stopped
 
 
 @pytest.fixture
-def attempt() -> Attempt:
-    return Attempt.unknown(Claimed("id", "task", "default", "{}", 1, 0, 1, 0, 0, None, 0, None), "worker")
+def attempt(memory: Rota) -> Attempt:
+    return Attempt(Claimed("id", "task", "default", "{}", 1, 0, 1), memory.task(lambda: None, name="task"), "worker")
 
 
 def test_a_stop_request_keeps_it_from_running(attempt: Attempt) -> None:
