@@ -12,6 +12,7 @@ from bench.report import NOT_MEASURED, TITLES, table
 from bench.sections import HEADLINE, SECTIONS, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
+CELERY_APP = "Those are Rota's own tasks. An unchanged Celery application"
 
 INTRODUCTION = """\
 # Benchmarks
@@ -19,7 +20,7 @@ INTRODUCTION = """\
 These benchmarks compare Rota with other Python task queues, and with what its limits ideally allow.
 Task functions are empty unless stated, so the figures show the queue's own overhead, which matters less the longer tasks run.
 The figure in parentheses is Rota's divided by that library's. Ratios depend less on the hardware than rates do, but can
-still vary threefold: on virtual machines with two cores, Rota's throughput has been from 0.9 to 3.2 times pgqueuer's.
+still vary threefold between machines.
 
 ```console
 $ make bench                     # throughput, Celery's pools and limits: about ten minutes
@@ -51,9 +52,12 @@ def save(section: Section, text: str, results: Results, facts: dict[str, str], r
     versions = [*(same_machine[1].split(", ") if same_machine else ()), *facts["versions"].split(", ")]
     provenance = report.provenance(facts | {"versions": ", ".join({each.split()[0]: each for each in versions}.values())})
     page.write_text("\n\n".join([INTRODUCTION, provenance, *parts, _settings()]) + "\n", "utf-8")
+    readme = root / "README.md"
+    headline, found, celery_app = _split(readme)[1].strip().partition(f"\n\n{CELERY_APP}")
     if set(HEADLINE.values()) & set(section.compared):
-        readme = root / "README.md"
-        _replace_block(readme, _headline(_split(readme)[1], section, results, facts))
+        _replace_block(readme, _headline(headline, section, results, facts) + found + celery_app)
+    elif "celery-app" in section.names:
+        _replace_block(readme, f"{headline}\n\n{CELERY_APP}{_celery_rates(section, results)}")
 
 
 def _settings() -> str:
@@ -82,6 +86,17 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
     return f"{measured}\n\nOne worker process and empty tasks, on {facts['machine']}. Rota's app also declares a limit."
+
+
+def _celery_rates(section: Section, results: Results) -> str:
+    """Return the rest of the README's sentence about a Celery application."""
+    default, late = (
+        [report.cell(results, "redis", each, name) for name in ("rota", "celery")] for each in section.compared[:2]
+    )
+    return (
+        f" with two child processes runs {default[0]} tasks per second on Rota and {default[1]} on Celery, "
+        f"or {late[0]} and {late[1]} with `acks_late`."
+    )
 
 
 def _split(page: Path) -> tuple[str, str, str]:

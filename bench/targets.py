@@ -117,8 +117,8 @@ REDIS = (
         )
         for share in ("p50", "p95")
     ),
-    ratio("redis", "A Celery application's tasks per second vs. Celery", "celery app", 1.5, "celery app", "celery"),
-    ratio("redis", "A Celery application's `delay()` vs. Celery", "celery app delay", 0.9, "celery app delay", "celery"),
+    ratio("redis", "A Celery application's tasks per second vs. Celery", "celery app", 1.25, "celery app", "celery"),
+    ratio("redis", "A Celery application's `delay()` vs. Celery", "celery app delay", 1.0, "celery app delay", "celery"),
     Target("redis", "A Celery application's memory vs. Celery", "celery app memory", None, 1.3, "celery app memory", "celery"),
     Target("redis", "Time of a chain of 100 vs. Celery", "chain", None, 0.5, "chain", "celery"),
     Target("redis", "Time of a fan-in of 1,000 vs. Celery", "fan-in", None, 0.5, "fan-in", "celery"),

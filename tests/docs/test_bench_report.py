@@ -67,6 +67,23 @@ def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> N
     assert readme.endswith("\nafter\n")
 
 
+def test_the_readme_keeps_the_rate_of_a_celery_application_beside_the_table(root: Path) -> None:
+    rates = {
+        ("celery app", "rota"): 1,
+        ("celery app", "celery"): 2,
+        ("celery app late", "rota"): 3,
+        ("celery app late", "celery"): 4,
+    }
+    save(root, "latency", LATENCY)
+    for factor in (1_000, 100):
+        save(root, "celery-app", {("redis", *key): [factor * rate] for key, rate in rates.items()})
+    save(root, "throughput", THROUGHPUT)
+    readme = (root / "README.md").read_text("utf-8")
+    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |" in readme
+    assert "runs 100 tasks per second on Rota and 200 on Celery, or 300 and 400 with `acks_late`.\n<!--" in readme
+    assert readme.count("Celery application") == 1
+
+
 def test_a_page_has_the_figures_of_one_machine(root: Path) -> None:
     page = root / "bench" / "RESULTS.md"
     page.write_text(save(root, "latency", LATENCY).replace("2 cores", "64 cores"), "utf-8")

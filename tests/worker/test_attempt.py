@@ -17,8 +17,9 @@ from rota.rules.outcomes import Interrupted, Stopped
 
 
 @pytest.fixture
-def attempt(memory: Rota) -> Attempt:
-    return Attempt(Claimed("id", "task", "default", "{}", 1, 0, 1), memory.task(lambda: None, name="task"), "worker")
+def attempt() -> Attempt:
+    task = Rota("memory://").task(lambda: None, name="task")
+    return Attempt(Claimed("id", "task", "default", "{}", 1, 0, 1), task, "worker")
 
 
 def test_a_stop_request_keeps_it_from_running(attempt: Attempt) -> None:

@@ -7,6 +7,7 @@ import decimal
 import subprocess
 import sys
 from contextvars import ContextVar, copy_context
+from datetime import UTC, datetime
 from pathlib import Path
 
 import flask
@@ -15,6 +16,7 @@ import sentry_sdk
 
 from rota import Rota
 from rota.worker import Worker
+from support.workers import eventually, working
 
 region: ContextVar[str] = ContextVar("region", default="unset")
 tenant: ContextVar[str] = ContextVar("tenant", default="unset")
@@ -36,6 +38,25 @@ def look():
     region.set("changed")
     decimal.getcontext().prec = 2
 """
+
+
+def test_a_job_that_changes_the_default_decimal_context_does_so_for_itself() -> None:
+    def clock() -> datetime:
+        decimal.getcontext()  # as a driver does that reads a number in a thread of the worker
+        return datetime.now(UTC)
+
+    memory, seen = Rota("memory://", clock=clock), []
+
+    @memory.task(name="round")
+    def shorten() -> None:
+        seen.append(decimal.getcontext().prec)
+        decimal.getcontext().prec = 2
+
+    with memory, decimal.localcontext(decimal.Context()) as own, working(memory, concurrency=2):
+        for jobs in range(1, 9):
+            shorten.enqueue()
+            eventually(lambda jobs=jobs: len(seen) == jobs)
+    assert (seen, own.prec) == ([28] * 8, 28)
 
 
 @pytest.mark.parametrize("runner", ["drain", "drain in a coroutine", "worker", "embedded", "embedded on the loop"])

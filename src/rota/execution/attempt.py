@@ -12,7 +12,7 @@ from _thread import RLock
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from contextvars import copy_context
+from contextvars import Context, copy_context
 from enum import Enum, auto
 from functools import partial
 from typing import Any
@@ -731,9 +731,9 @@ def begin_waiting(attempts: Iterable[Attempt]) -> None:
         attempt.waiting_since = now
 
 
-def perform(attempt: Attempt) -> Outcome:
-    """Run a synchronous task function in a copy of this thread's context. Never raises, whatever the task does."""
-    return copy_context().run(_perform, attempt)
+def perform(attempt: Attempt, context: Context | None = None) -> Outcome:
+    """Run a synchronous task function in a copy of this or the current context. Never raises, whatever the task does."""
+    return (copy_context() if context is None else context.copy()).run(_perform, attempt)
 
 
 def _perform(attempt: Attempt) -> Outcome:

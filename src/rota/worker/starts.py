@@ -28,6 +28,7 @@ log = logging.getLogger("rota")
 _MIN_DELAY, _MAX_DELAY = 0.05, 0.5
 """Shortest and longest delay in seconds between tries. A job that waits for its record notices a stop request after each."""
 _CLOSE_TIMEOUT = 1.0
+_FEW_SLOTS = 2
 _UNRECORDED = Released("its start could not be recorded", SECOND)
 
 Pending = Future[Outcome | None]
@@ -43,7 +44,6 @@ class StartRecorder:
         self._pending: dict[Attempt, Pending] = {}
         self._thread: threading.Thread | None = None
         self._closed = primitives.event()
-        self._sending = threading.Lock()
         self.fill: Callable[[Attempt], None] | None = None
         """Gives the attempt of a batch task its call."""
 
@@ -51,16 +51,11 @@ class StartRecorder:
         """Use this store, if it can record starts. Call it before the first claim."""
         self._store = extended(store) if implements(store, "record_starts") else None
 
-    def record(self, attempt: Attempt) -> Outcome | None:
-        """Like `submit`, but wait for the result. The caller sends a start that arrives alone, which saves two wake-ups."""
-        if self._store is not None and attempt.task.batching is None and not self._pending and self._sending.acquire(False):
-            try:
-                [result] = self._store.record_starts(attempt.worker, [start_of(attempt)])
-                return accept(attempt, result)
-            except Exception:  # noqa: BLE001, S110  # the thread tries again, and reports it
-                pass
-            finally:
-                self._sending.release()
+    def record(self, attempt: Attempt, busy_slots: int) -> Outcome | None:
+        """Like `submit`, but wait for the result. With few busy slots there is little to share, so the caller sends it."""
+        if self._store is not None and busy_slots <= _FEW_SLOTS and attempt.task.batching is None:
+            with suppress(Exception):  # the thread tries again, and reports the error
+                return accept(attempt, *self._store.record_starts(attempt.worker, [start_of(attempt)]))
         return self.submit(attempt).result()
 
     def submit(self, attempt: Attempt) -> Pending:

@@ -102,7 +102,9 @@ def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: St
         app.set_limit("api", 1)
     elif obstacle == "cooldown":
         permits = (("api", ""),)
-        store.finish(busy, [Completion(running.id, running.claim, Succeeded(), 0, True, permits, permits, 60 * SECOND)], None, NOW)
+        store.finish(
+            busy, [Completion(running.id, running.claim, Succeeded(), 0, True, permits, permits, 60 * SECOND)], None, NOW
+        )
     with app, open_channel(store) as line, closing(Wakeup()) as bell:
         line.wait(AWHILE, bell, deliverable(worker, size=5))
         assert call.enqueue().status == ("running" if obstacle is None else "queued")

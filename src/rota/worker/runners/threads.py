@@ -38,7 +38,7 @@ class Threads:
         self._starting = threading.Lock()
         self.children = ChildPool()
         self.context = Context()
-        """Each thread runs in a copy of it."""
+        """Each thread and each job runs in a copy of it. A thread's own copy gains variables while it dispatches."""
         self.delegate: Callable[[Callable[[], Outcome]], Outcome] | None = None
         """Makes the call that runs a job in another thread, and waits for it."""
 
@@ -123,12 +123,12 @@ class Threads:
             self._slots.check_lease(attempt)
             if attempt.task.batching or needs_record(attempt):
                 since = monotonic()
-                if (refusal := self._slots.starts.record(attempt)) is not None:
+                if (refusal := self._slots.starts.record(attempt, self._slots.capacity - self._slots.free)) is not None:
                     return refusal
                 self._slots.check_recorded(attempt, since)
             if attempt.task.isolated and attempt.start_error is None:
                 return self.children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)
-            return perform(attempt)
+            return perform(attempt, self.context)
         except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
             return failed_to_run(attempt, error)
