@@ -33,7 +33,8 @@ class PlainOnly(Struct, frozen=True):
     deliverable: Mapping[str, tuple[str, int]] = {}
     """By task, the name and declared size of its only limit, a concurrency limit without a key.
 
-    A channel that `delivers` may take a free permit for a new job of such a task, and report it in `FinishResult.places`.
+    A channel that `delivers` may take a permit for a new job of such a task, if a prefetched job could. It reports that in
+    `FinishResult.places`.
     """
 
 

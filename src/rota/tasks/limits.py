@@ -81,7 +81,7 @@ class LimitRegistry:
         if len(task.limits) == 1 and isinstance((only := task.limits[0]).size, Concurrency):
             _, tasks = passed.get(only.name, (0, ()))
             passed[only.name] = (only.size.most, (*tasks, task.name))
-            if not keyed:
+            if not keyed and only.size.most > 1:
                 self.deliverable = {**self.deliverable, task.name: (only.name, only.size.most)}
         self.handover = Handover(tuple(self._declared), passed)
 

@@ -71,11 +71,11 @@ def test_a_job_with_a_limit_is_not_delivered(store: Store) -> None:
         assert (state(store, limited.id), state(store, plain.id)) == (State.QUEUED, State.RUNNING)
 
 
-def deliverable(worker: str, size: int = 1) -> ClaimRequest:
+def deliverable(worker: str, size: int = 2) -> ClaimRequest:
     return ClaimRequest(worker, ("default",), 5, plain_only=PlainOnly(("api",), ("call",), False, {"call": ("api", size)}))
 
 
-def test_a_job_is_delivered_with_a_free_permit_and_holds_it_until_it_ends(store: Store) -> None:
+def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_they_end(store: Store) -> None:
     worker, (first, second) = sleeper(store), (new(task="call") for _ in range(2))
     with open_channel(store) as line, closing(Wakeup()) as bell:
         line.wait(AWHILE, bell, deliverable(worker))
@@ -99,7 +99,7 @@ def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: St
     call.enqueue_many([()] * (2 if obstacle == "held" else 1))
     [running] = store.admit(ClaimRequest(busy, ("default",), 2, slots=2), app.limit_registry, NOW).claimed
     if obstacle == "override":
-        app.set_limit("api", 1)
+        app.set_limit("api", 3)
     elif obstacle == "cooldown":
         permits = (("api", ""),)
         store.finish(

@@ -33,11 +33,12 @@ local function deliver()
   local MAX_OFFER_AGE = 10 * 1000000 -- an older offer may be from a hung worker; a healthy one renews it
   local offers, leases, channel_prefix = base .. ':offers', base .. ':leases', base .. ':ring:'
 
-  -- Return whether a limit without a key admits a job now, and holds none that must come first.
+  -- Return whether a limit without a key can spare a permit, and holds no job that must come first. As with prefetching, the
+  -- job may not start at once: a frozen worker would keep the permit until its lease expires.
   local function has_free_permit(name, declared)
     local running, held, closed = unpack(call('HMGET', partition_key(name .. '\0'), 'running', 'held', 'closed'))
     local size = tonumber(call('HGET', LIMITS, name)) or declared
-    return not held and (tonumber(closed) or 0) <= now and (tonumber(running) or 0) < size
+    return not held and (tonumber(closed) or 0) <= now and (tonumber(running) or 0) < Limits.prefetch_capacity(size)
   end
 
   -- Also returns the job's permits, if it needs any.
