@@ -107,6 +107,17 @@ def test_other_jobs_take_the_slots_that_suspects_may_not(parts):
     assert dispatcher.awaits_suspects
 
 
+def test_a_burst_waits_for_a_suspect_whose_release_was_stored_late(parts):
+    worker = parts(slots=4)
+    lost(worker, 2, 3)
+    quarantine = worker.fetcher.quarantine
+    _, [(_, release)] = quarantine.screen(worker.claim(3), worker.slots.start_deferred)
+    worker.sleep(5)  # the write
+    assert quarantine.awaits_suspects()
+    worker.sleep(release.wait / 1e6 + 0.001)
+    assert not quarantine.awaits_suspects()
+
+
 @pytest.mark.parametrize("options", [{}, {"concurrency": 3}, {"rate": "1000/s"}])
 def test_a_job_is_alone_from_the_outcome_before_it_to_its_own(parts, options):
     worker = parts(slots=4, max_attempts=5, **options)

@@ -62,6 +62,8 @@ class Quarantine:
         """Whether the last claim had a job that runs alone. More of them are likely, and a larger claim would be released."""
         self.due_at = 0.0
         """When the suspects that were released are all due again, from `monotonic`."""
+        self._longest_delay = 0.0
+        """Of the releases since the last `awaits_suspects`."""
 
     def screen(self, attempts: list[Attempt], start: Start) -> tuple[list[Attempt], list[EndedAttempt]]:
         """Return the claimed attempts that may start, and those to release. One may be kept, and passed to `start` later."""
@@ -123,7 +125,12 @@ class Quarantine:
             self._resume()
 
     def awaits_suspects(self) -> bool:
-        """Return whether released suspects are not yet due again, unless they wait for an abandoned thread, which may hang."""
+        """Return whether released suspects are not yet due again, unless they wait for an abandoned thread, which may hang.
+
+        Call it when every outcome is stored, because the store counts a delay from its write.
+        """
+        if self._longest_delay:
+            self.due_at, self._longest_delay = max(self.due_at, monotonic() + self._longest_delay), 0.0
         abandoned = self._slots.in_process() - self._slots.in_flight
         return monotonic() < self.due_at and abandoned.isdisjoint(self._blockers)
 
@@ -164,6 +171,7 @@ class Quarantine:
         """Return a release that backs off with the age of the jobs in the way. Suspects come back one by one."""
         now, interval = monotonic(), max(_MIN_DELAY, _age(running[-1])) / len(running)
         self.due_at = min(max(self.due_at + interval, now + _MIN_DELAY, now + interval), now + _MAX_DELAY)
+        self._longest_delay = max(self._longest_delay, self.due_at - now)
         return Released(reason, round((self.due_at - now) * SECOND))
 
 
