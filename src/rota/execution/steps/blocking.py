@@ -43,6 +43,7 @@ _THREAD_JOINS = {
 _RUNNERS = {
     (_POOL, "_WorkItem.run"): "self.future",
     (_ANYIO, "WorkerThread.run"): "future",
+    (_ANYIO, "WorkerThread._run_job"): "future",  # since AnyIO 4.17
     ("asgiref.current_thread_executor", "_WorkItem.run"): "self.future",
     ("rota.tasks.sync_wrappers", "SyncWrapper._run"): "result",
 }
