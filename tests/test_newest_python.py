@@ -22,6 +22,7 @@ LIBRARIES = (
     "time-machine",
     "aiosqlite",
     "fastapi",
+    "flask",
     "markupsafe",
     "requests",
     "httpx",

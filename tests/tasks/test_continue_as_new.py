@@ -45,6 +45,8 @@ def test_a_subscription_bills_each_month_with_all_its_attempts(app):
 
 
 def test_it_takes_the_deployed_version(store_url):
+    if store_url == "memory://":
+        pytest.skip("two apps cannot share a store in memory")
     clock, seen = Clock(), []
 
     def deploy(version):
