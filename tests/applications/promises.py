@@ -84,6 +84,8 @@ class Promises:
         self.jobs: dict[str, Record] = {}
         self.rows: dict[str, Any] = {}
         """The last listing of the store."""
+        self.stored_specs: dict[str, Options] = {}
+        """The options of the last release that has looked for jobs. Its retentions hold until the next one does."""
         self.paused: dict[str, float] = {}
         self.running: list[object] = []
         """The partition of each call in progress."""
@@ -151,7 +153,9 @@ class Promises:
         left = {row.id for row in self.app.jobs(limit=1000)}
         for id, row in self.rows.items():
             if (option := f"keep_{row.status}") in self.specs[row.task]:
-                kept, age = self.specs[row.task][option] or NEVER, (self.clock.now - row.finished_at).total_seconds()
+                specs = (self.specs[row.task], self.stored_specs.get(row.task, {}))
+                kept = max(spec[option] or NEVER for spec in specs if option in spec)
+                age = (self.clock.now - row.finished_at).total_seconds()
                 self.check((id in left) == (age <= kept), "a job stays as long as its task says", self.jobs[id], age, kept)
 
     def look(self, *, retrying: bool = False) -> None:

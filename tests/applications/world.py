@@ -330,9 +330,11 @@ class World:
         self.promises.clock.move(seconds)
 
     def run(self) -> None:
+        self.promises.stored_specs = self.promises.specs
         self.app.run_one()
 
     def wait(self, seconds: int) -> None:
+        self.promises.stored_specs = self.promises.specs
         drain_through(self.app, seconds)
         self.promises.look()
         self.promises.check_drained()

@@ -114,7 +114,7 @@ class World:
         self.app, self.plan, self.start = app, plan, app.clock.now
         self.branches, self.kills = plan.branches, set(plan.kills)
         self.effects, self.children, self.failed, self.killed = [], [], set(), []
-        self.refusals, self.lock = {}, threading.Lock()
+        self.refusals, self.ended, self.lock = {}, [], threading.Lock()
         self.reads = random.Random(plan.random.random())
 
         @app.task(keep_result=True)
@@ -133,7 +133,10 @@ class World:
 
         @app.task(**options)
         async def awaiting() -> dict[str, object]:
-            return merged(await self.run_all())
+            try:
+                return merged(await self.run_all())
+            finally:  # a branch that outlives its run must not kill the next one
+                self.ended.append(current_job())
 
         self.child, self.job = child, (blocking if plan.host == "pool" else awaiting).enqueue()
 
@@ -158,7 +161,7 @@ class World:
         """End the run's claim. Like a dead process it has no more effects, and those that it has not saved may be repeated."""
         with self.lock:
             job = current_job()
-            if name not in self.kills or any(job is each for each in self.killed):
+            if name not in self.kills or any(job is each for each in (*self.killed, *self.ended)):
                 return
             self.kills.remove(name)
             self.killed.append(job)

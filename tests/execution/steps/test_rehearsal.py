@@ -48,6 +48,8 @@ class Releases:
 
 @pytest.fixture
 def release(store_url: str) -> Iterator[Releases]:
+    if store_url == "memory://":
+        pytest.skip("two apps cannot share a store in memory")
     releases = Releases(store_url)
     yield releases
     for app in releases.apps:
