@@ -13,7 +13,7 @@ from support.patience import PATIENCE
 from support.workers import working
 
 
-def test_only_jobs_with_a_limit_are_admitted(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_jobs_with_a_limit_are_admitted(app: Rota, store_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     admissions: list[list[str]] = []
     admit = type(app.store).admit
 
@@ -38,4 +38,7 @@ def test_only_jobs_with_a_limit_are_admitted(app: Rota, monkeypatch: pytest.Monk
         assert limited.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         assert [plain.enqueue().wait(PATIENCE).status for _ in range(5)] == [State.SUCCEEDED] * 5
     # The worker expects more limited jobs until it claims a plain one.
-    assert [tasks for tasks in admissions if tasks] in ([["limited"]], [["limited"], ["plain"]])
+    expected = [[["limited"]], [["limited"], ["plain"]]]
+    if store_url.startswith("redis"):  # it delivers the job to a worker that is waiting by then
+        expected.append([])
+    assert [tasks for tasks in admissions if tasks] in expected
