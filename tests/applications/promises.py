@@ -160,7 +160,7 @@ class Promises:
 
     def look(self, *, retrying: bool = False) -> None:
         """List the store, and check each change of state."""
-        self.rows = {row.id: row for row in self.app.jobs(limit=1000, oldest_first=True)}
+        earlier, self.rows = self.rows, {row.id: row for row in self.app.jobs(limit=1000, oldest_first=True)}
         for id in self.rows.keys() - self.jobs.keys():
             self.jobs[id] = Record(self.rows[id].task, max_attempts=self.rows[id].max_attempts)
         for id, job in sorted(self.jobs.items()):
@@ -171,6 +171,8 @@ class Promises:
             if before in FINAL and job.status != before:
                 self.check(retrying or not job.ours, "only a retry leaves a final state", job, job.status)
                 self._revive(job, before)
+            elif retrying and job.status not in FINAL and id in earlier and row.reason != earlier[id].reason:
+                self._revive(job, "cancelled")  # the retry first applied the end of its parent, which no worker had yet
             if job.status in FINAL and job.status != before:
                 self._check_end(job, row)
             self.check(job.ended in (None, job.status) or not job.ours, f"a job that must be {job.ended} is", job, job.status)

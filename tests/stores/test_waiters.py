@@ -123,7 +123,7 @@ def test_the_thread_ends_when_nobody_waits_and_starts_again(app, monkeypatch):
 
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 def test_a_thousand_waiters_share_one_connection_and_stop_polling(store_url, request, monkeypatch):
-    server = request.getfixturevalue("redis_server" if store_url.startswith("redis") else "postgres_server")
+    server = request.getfixturevalue("postgres_server" if store_url.startswith("postgres") else "redis_server")
     monkeypatch.setattr(job_module, "_EARLY_POLL", 0)
     monkeypatch.setattr(waiters, "_MAX_DELAY", 600.0)
     before = len(server.clients())
@@ -150,10 +150,10 @@ def test_a_lost_connection_is_replaced(app, store_url, request, monkeypatch):
     monkeypatch.setattr(waiters, "_RETRY_DELAY", 0.0)
     job = app.send("later")
     with watched(app, job) as waiter:
-        if store_url.startswith("redis"):
-            request.getfixturevalue("redis_server").kill_clients()
-        else:
+        if store_url.startswith("postgres"):
             request.getfixturevalue("postgres_server").terminate_backends()
+        else:
+            request.getfixturevalue("redis_server").kill_clients()
         eventually(job.cancel)
         assert waiter.sleep(30)
         eventually(lambda: watched(app, app.send("later")).__exit__() is None)

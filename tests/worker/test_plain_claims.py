@@ -39,6 +39,6 @@ def test_only_jobs_with_a_limit_are_admitted(app: Rota, store_url: str, monkeypa
         assert [plain.enqueue().wait(PATIENCE).status for _ in range(5)] == [State.SUCCEEDED] * 5
     # The worker expects more limited jobs until it claims a plain one.
     expected = [[["limited"]], [["limited"], ["plain"]]]
-    if store_url.startswith("redis"):  # it delivers the job to a worker that is waiting by then
+    if store_url.startswith("unix"):  # Redis delivers the job to a worker that is waiting by then
         expected.append([])
     assert [tasks for tasks in admissions if tasks] in expected
