@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 LIBRARIES = (
     "hypothesis",
     "pydantic",
+    "pydantic-ai-slim",
     "numpy",
     "attrs",
     "freezegun",
