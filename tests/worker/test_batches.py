@@ -6,6 +6,7 @@ import asyncio
 import functools
 import sqlite3
 import threading
+import time
 from contextlib import closing
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -335,6 +336,23 @@ def test_a_call_pays_for_its_own_items_before_it_starts(app):
         go.set()
     assert calls == [[20, 1, 1, 1], [1, 20, 20, 20], [2, 7, 7]]
     assert [round(row.used) for row in app.store.rooms()] == [100]
+
+
+def test_the_items_of_a_call_that_misses_its_start_are_released_for_that_reason(memory, caplog):
+    calls, stalls = [], [1.0]
+
+    def cost(number):
+        if threading.current_thread().name == "rota-starts" and stalls:  # while the call is filled
+            time.sleep(stalls.pop())
+        return 1
+
+    embed = memory.batch(size=3, wait=0, name="embed", rate=Limit("1000/s", burst=100, cost=cost))
+    jobs = many(embed(lambda numbers: calls.extend(numbers)), range(3))
+    with caplog.at_level("INFO", "rota"), working(memory):
+        assert [(job.wait(PATIENCE).status, job.attempt) for job in jobs] == [("succeeded", 1)] * 3
+    assert sorted(calls) == [0, 1, 2]
+    assert "released embed: it missed its start time under a rate limit" in caplog.text
+    assert "was shut down" not in caplog.text
 
 
 def test_a_call_with_a_cost_keeps_claiming_until_it_is_full(clocked):

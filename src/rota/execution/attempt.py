@@ -76,6 +76,7 @@ SHUTDOWN = "shutdown"
 MISSED = "missed"
 DIVERGED = "diverged"
 
+MISSED_REASON = "it missed its start time under a rate limit"
 DIVERGED_REASON = "the store has lost or changed what this run had saved or read, as in a failover"
 NOBODY = "00000000-0000-0000-0000-000000000000"
 """The worker id of a revoked claim."""
@@ -976,6 +977,8 @@ def _stopped(reason: str, *, started: bool = True) -> End:
             return Stopped()
         case "lost":
             return Interrupted("the lease was lost", started)
+        case "missed":
+            return Interrupted(MISSED_REASON, started)
         case "diverged":
             return Interrupted(DIVERGED_REASON, started)
         case _:

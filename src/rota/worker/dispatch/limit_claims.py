@@ -9,7 +9,7 @@ from operator import attrgetter
 from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
-from rota.execution.attempt import MISSED, Attempt
+from rota.execution.attempt import MISSED, MISSED_REASON, Attempt
 from rota.model import AdmissionResult, Claimed, ClaimRequest, FinishResult, Permits, Released
 from rota.rules.admission import RETRY_HORIZON
 from rota.rules.limit_partitions import Partition
@@ -25,7 +25,7 @@ from rota.worker.dispatch.poller import Poller
 from rota.worker.permit_keeper import outlives_stop
 from rota.worker.slots import Slots
 
-_MISSED = Released("it missed its start time under a rate limit", keeps_position=True)
+_MISSED = Released(MISSED_REASON, keeps_position=True)
 _OTHER_KEY = Released("its limit's key has changed since it was held", keeps_position=True)
 _task_name = attrgetter("task")
 
