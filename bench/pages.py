@@ -27,8 +27,8 @@ $ make bench                     # throughput, Celery's pools and limits: about 
 $ python -m bench --published    # this page and the capacity page: about two hours
 ```
 
-The command in a section measures and updates that section alone. The sections come from several runs, on machines whose
-speed differs up to fivefold, so compare figures only within a section.
+The command in a section measures and updates that section alone. A shared machine's speed drifts during a long run,
+so compare figures only within a section.
 Where a measure has several rounds, the libraries take turns and the figure is the median.
 A ratio is then the median of the ratios within each round, so it can differ from the quotient of two figures."""
 
