@@ -12,7 +12,7 @@ from typing import Any
 
 HERE = Path(__file__).parent
 RECORDED = HERE / "recorded"
-RELEASES = FIRST, SECOND, THIRD, FOURTH, FIFTH = "b9f8489", "e864245", "6d3800f4", "7e29f2da", "3b6ac7eb"
+RELEASES = FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH = "b9f8489", "e864245", "6d3800f4", "7e29f2da", "3b6ac7eb", "b0046ce9"
 
 
 def recorded(name: str, release: str = FIRST) -> Any:

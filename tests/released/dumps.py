@@ -27,7 +27,7 @@ def loaded(kind: str, request: Any, folder: Path, release: str = FIRST) -> Itera
 def load_sqlite(folder: Path, release: str = FIRST) -> str:
     """Create `jobs.db` in the folder and return its URL."""
     with closing(sqlite3.connect(folder / "jobs.db")) as connection:
-        connection.executescript((RECORDED / release / "sqlite.sql").read_text(encoding="utf-8"))
+        connection.executescript((RECORDED / release / "sqlite.sql").read_bytes().decode())  # values hold carriage returns
     return f"sqlite:///{folder / 'jobs.db'}"
 
 

@@ -1,7 +1,7 @@
 """Build the wheel of an earlier Rota, whose workers the tests run on the tables of this one.
 
 Usage: `python tests/released/wheels/build.py COMMIT [FOLDER]`. The wheels are kept here, so the tests need neither the history
-nor a network: that of ffdfc18 beside this file, and that of the first release in the folder `b9f8489`.
+nor a network: that of ffdfc18 beside this file, and those of the first and the latest release in folders named by commit.
 """
 
 from __future__ import annotations
