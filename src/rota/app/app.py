@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
 from functools import cached_property
+from inspect import unwrap
 from itertools import islice
 from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, overload
 
@@ -22,7 +22,7 @@ from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.app.includes import Includable, Packages, after_imports, include_package
 from rota.app.together import Together
-from rota.codec.values import brief, describe_type
+from rota.codec.values import brief
 from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
@@ -46,6 +46,7 @@ from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.shared.url import choose_url, mark_explicit_none
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
@@ -102,6 +103,7 @@ class Rota:
     `postgresql://user@host/database`, `redis://host:6379/0` or `memory://`. The default is the environment variable `ROTA_URL`,
     or `sqlite:///rota.db` if that is not set. Extra keywords are passed to the store, for example `schema="jobs"` on Postgres.
     The store is opened on first use, but a keyword that no store takes raises `ConfigError` at once.
+    If `url=None` or an empty `ROTA_URL` leads to `rota.db`, its first use logs a warning, because a variable may be missing.
 
     - `keep_succeeded`, `keep_failed`, `keep_cancelled`: how long finished jobs are retained, in seconds or as a `timedelta`.
       `None` keeps them forever; `0` deletes them as they finish. The defaults are a day, forever and a week.
@@ -134,6 +136,7 @@ class Rota:
     _under_test = False
     """Whether `fresh_store` has switched the store."""
 
+    @mark_explicit_none
     def __init__(
         self,
         url: str | None = None,
@@ -150,11 +153,11 @@ class Rota:
         strict_steps: StrictSteps = False,
         **store_options: Any,
     ) -> None:
-        url = _url(url)
+        url, accident = choose_url(url)
         if clock is not None and not callable(clock):
             raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
         if store_options:
-            option_names.check_option_names(store_options, Rota.__init__.__kwdefaults__ or ())
+            option_names.check_option_names(store_options, unwrap(Rota.__init__).__kwdefaults__)
         check_flag("eager", eager)
         check_flag("history", history)
         self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
@@ -170,7 +173,7 @@ class Rota:
         self.runtime = Runtime()
         self.including_modules: list[str] = []
         """The modules whose import calls `include`. An isolated process that has no other way to the app imports them."""
-        self.lazy_store = LazyStore(url, store_options)
+        self.lazy_store = LazyStore(url, store_options, accident=accident)
         """The app's store, opened on first use."""
         self._client = Client(self)
 
@@ -1272,9 +1275,3 @@ def _limits(
     if concurrency is None and rate is None:
         return ()
     return declared_limits(task, function, concurrency, rate)
-
-
-def _url(url: str | None) -> str:
-    if url is not None and not isinstance(url, str):
-        raise ConfigError(f"url= is {describe_type(url)}: pass a string, for example 'sqlite:///jobs.db'")
-    return url if url is not None else os.environ.get("ROTA_URL") or "sqlite:///rota.db"

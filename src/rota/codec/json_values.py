@@ -66,7 +66,7 @@ def encode_hook(value: object) -> object:
     if registration := registration_of(value):
         return registration.encode(value)
     if is_model(type(value)):
-        return pydantic_converter(type(value)).dump(value, type(value).__name__)
+        return pydantic_converter(type(value)).encode(value, type(value).__name__)
     raise NotSerializable(f"{type(value).__qualname__} is not JSON serializable")
 
 

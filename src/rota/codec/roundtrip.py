@@ -8,15 +8,21 @@ from datetime import datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from math import isfinite
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from uuid import UUID
 
 from msgspec import Raw, UnsetType
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.dates import Real
 from rota.codec.subclasses import as_builtin
 from rota.codec.values import brief, children, describe_type, fields_of, is_model
 from rota.errors import ArgumentsError
+
+if TYPE_CHECKING:
+    from rota.codec import orm_rows
+else:
+    orm_rows = LazyModule("rota.codec.orm_rows")
 
 EXACT_TYPES: frozenset[type] = frozenset({str, int, float, bool, type(None), bytes, Real.date, timedelta, UUID, UnsetType})
 """Types whose equal values are interchangeable, and whose `==` runs no user code."""
@@ -115,6 +121,8 @@ def _find(original: object, decoded: object, path: str) -> Loss | None:
 
 def _hint(original: object, decoded: object) -> str:
     name = type(original).__qualname__.rpartition("<locals>.")[2]
+    if orm_rows.is_row_class(type(original)):
+        return "it is a row of an ORM, so use its id and load it where it is needed"
     if isinstance(original, Enum) or hasattr(original, "_fields"):
         return f"annotate the parameter with {name}"
     if isinstance(original, type(decoded)):

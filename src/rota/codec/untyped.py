@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.registry import REGISTERED, registration_of
 from rota.codec.roundtrip import check_finite
 from rota.codec.typed_json import check_typed
 from rota.errors import ArgumentsError
+
+if TYPE_CHECKING:
+    from rota.codec import orm_rows
+else:
+    orm_rows = LazyModule("rota.codec.orm_rows")
 
 
 def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
@@ -40,6 +46,9 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
     if any(marker in payload for marker in _NON_FINITE_MARKERS):
         for path, value in _labelled(args, kwargs):
             check_finite(value, path)
+    if payload.rfind(b"{") > 0:  # a row is a JSON object
+        for path, value in _labelled(args, kwargs):
+            orm_rows.warn_of_rows(value, path)
     return payload.decode()
 
 
@@ -53,6 +62,8 @@ def encode_value(value: object, path: str, limit: int) -> str:
     _check_decodable(b'{"":%b}' % payload)
     if any(marker in payload for marker in _NON_FINITE_MARKERS):
         check_finite(value, path)
+    if b"{" in payload:
+        orm_rows.warn_of_rows(value, path)
     return payload.decode()
 
 

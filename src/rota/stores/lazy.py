@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -13,12 +14,20 @@ from rota.stores.base import Store
 from rota.stores.shared.lifecycle import OpeningLock
 from rota.stores.shared.url import normalize_url
 
+log = logging.getLogger("rota")
+
 
 class LazyStore:
-    """Opens the store on first use, once for all threads. An app reaches its store only through this object."""
+    """Opens the store on first use, once for all threads. An app reaches its store only through this object.
 
-    def __init__(self, url: str, options: Mapping[str, Any], make: Callable[[], Store] | None = None) -> None:
+    `accident` says why the URL may be unintended. It is logged at the first use, unless the URL has been replaced by then.
+    """
+
+    def __init__(
+        self, url: str, options: Mapping[str, Any], make: Callable[[], Store] | None = None, *, accident: str | None = None
+    ) -> None:
         self.url = url
+        self._accident = accident
         self._options = options
         self._make = make
         self._store: Store | None = None
@@ -34,7 +43,12 @@ class LazyStore:
 
     @url.setter
     def url(self, url: str) -> None:
-        self._url = normalize_url(url)
+        self._url, self._accident = normalize_url(url), None
+
+    @property
+    def absolute_url(self) -> str:
+        """The URL in use, with the absolute path of a SQLite file."""
+        return self._opened_url if self.is_open else _absolute(self.url)
 
     @property
     def options(self) -> Mapping[str, Any]:
@@ -88,6 +102,14 @@ class LazyStore:
         """Return a new, unopened store for the same URL. Raises for an invalid URL or options."""
         if self._make is not None:
             return self._make()
+        if accident := self._accident:
+            self._accident = None
+            log.warning(
+                "%s, so Rota uses the local file %s, which other machines and directories do not share: check that the "
+                "environment variable with the store's URL is set, or pass this URL if the file is what you want",
+                accident,
+                self.absolute_url,
+            )
         return open_store(self.url, **self._options)
 
     def close(self) -> None:
@@ -106,7 +128,7 @@ class LazyStore:
         options = None
         with suppress(Exception):
             options = pickle.dumps(dict(self._options))
-        return self._opened_url if self.is_open else _absolute(self.url), options
+        return self.absolute_url, options
 
     def adopt(self, url: str, pickled: bytes | None) -> None:
         """Use the store that the parent process exported, whatever this process's imports have configured."""

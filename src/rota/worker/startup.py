@@ -108,7 +108,7 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         "worker %s (pid %d) on %s serves %s with %s; its tasks (%d): %s",
         row.name,
         os.getpid(),
-        store.url,
+        app.lazy_store.absolute_url.partition("?")[0] if store.url.startswith("sqlite:") else store.url,
         queues,
         "1 slot" if row.concurrency == 1 else f"{row.concurrency} slots",
         len(app.tasks),

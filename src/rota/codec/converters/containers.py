@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import UNSET, Raw
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.converters.base import ANY, Native, check_exact_class, to_raw, user_code
 from rota.codec.converters.converter import Converter, check_instance, wrong_type
 from rota.codec.roundtrip import find_loss, roundtrip_error
@@ -15,7 +16,10 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, PayloadTooLarge
 
 if TYPE_CHECKING:
+    from rota.codec import orm_rows
     from rota.codec.json_schema import Schema, Schemas
+else:
+    orm_rows = LazyModule("rota.codec.orm_rows")
 
 MAX_ITERATOR_ITEMS = 10_000_000
 """More items than fit into the default `max_payload`. An iterator that yields more is taken to be endless."""
@@ -183,6 +187,7 @@ class Record(Converter):
             other = getattr(rebuilt, name, None)
             if other is not item and (loss := find_loss(item, other, f"{path}.{name}")):
                 raise roundtrip_error(loss)
+        orm_rows.warn_if_row_class(self._cls, path)
         return dumped
 
     def load(self, raw: Raw, path: str) -> Any:

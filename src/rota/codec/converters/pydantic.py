@@ -22,8 +22,10 @@ from rota.errors import ArgumentsError
 if TYPE_CHECKING:
     import json
 
+    from rota.codec import orm_rows
     from rota.codec.json_schema import Schema, Schemas
 else:
+    orm_rows = LazyModule("rota.codec.orm_rows")
     json = LazyModule("json")
 
 
@@ -48,6 +50,12 @@ class Pydantic(Converter):
         self._options: dict[str, Any] = {"by_name": True} if by_name else {}
 
     def dump(self, value: Any, path: str) -> Raw:
+        raw = self.encode(value, path)
+        orm_rows.warn_of_rows(value, path)
+        return raw
+
+    def encode(self, value: Any, path: str) -> Raw:
+        """Like `dump`, for JSON that may never be stored."""
         if is_model(self._cls):
             check_instance(value, getattr(self._cls, "__pydantic_generic_metadata__", {}).get("origin") or self._cls, path)
         errors = []

@@ -1,17 +1,26 @@
-"""Rewrites store URLs as people and other libraries write them into Rota's own form."""
+"""Chooses an app's store URL, and rewrites URLs as people and other libraries write them into Rota's own form."""
 
 from __future__ import annotations
 
 import logging
+import os
 import re
+from collections.abc import Callable
+from functools import wraps
 from pathlib import Path
+from typing import Any, TypeVar, cast
 from urllib.parse import parse_qsl, quote, unquote
 
 from rota._utils.text import parse_bool, trim
+from rota.codec.values import describe_type
 from rota.errors import ConfigError
 
 log = logging.getLogger("rota")
 
+F = TypeVar("F", bound=Callable[..., None])
+
+_EXPLICIT_NONE: Any = object()
+_DEFAULT = "sqlite:///rota.db"
 _SCHEME = re.compile(r"[a-z0-9_+.-]+(?=:)", re.IGNORECASE)
 _NATIVE = ("sqlite", "postgresql", "postgres", "memory")
 _FOREIGN = {
@@ -23,6 +32,33 @@ _FOREIGN = {
 _SQLITE_OPTIONS = ("timeout", "patience", "journal", "network", "migrate")
 _WITHOUT_EFFECT = r"(?i)check_same_thread=\w+|mode=rwc|cache=private|uri=false"
 """Options of other SQLite clients that describe what Rota does anyway."""
+
+
+def mark_explicit_none(init: F) -> F:
+    """Let `choose_url` tell `Rota(None)` from `Rota()`, although `None` is the default in the signature."""
+
+    @wraps(init)
+    def marked(self: object, *args: Any, **kwargs: Any) -> None:
+        if args and args[0] is None:
+            args = (_EXPLICIT_NONE, *args[1:])
+        elif kwargs.get("url", "") is None:
+            kwargs["url"] = _EXPLICIT_NONE
+        init(self, *args, **kwargs)
+
+    return cast(F, marked)
+
+
+def choose_url(url: str | None) -> tuple[str, str | None]:
+    """Return the URL to use and, if it names a local file by what looks like an unset variable, the cause."""
+    if url is not None and url is not _EXPLICIT_NONE:
+        if not isinstance(url, str):
+            raise ConfigError(f"url= is {describe_type(url)}: pass a string, for example 'sqlite:///jobs.db'")
+        return url, "the app's URL has None for a file name" if url.startswith("sqlite:") and url.endswith("/None") else None
+    if variable := os.environ.get("ROTA_URL"):
+        return variable, None
+    if url is _EXPLICIT_NONE:
+        return _DEFAULT, "the app's URL is None"
+    return _DEFAULT, "ROTA_URL is empty" if variable == "" else None
 
 
 def normalize_url(url: str) -> str:
