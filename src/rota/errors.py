@@ -110,4 +110,4 @@ class ResultNotKept(ResultError):
 
 
 class ResourceError(RotaError):
-    """A resource failed to start, or is not open in this process. The start-up hook's exception is the `__cause__`."""
+    """A resource failed to start, or is not available to the caller. The start-up hook's exception is the `__cause__`."""

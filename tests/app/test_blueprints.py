@@ -252,10 +252,13 @@ def test_a_context_that_cannot_be_entered_for_each_job_is_refused(new_app):
     async def awaited():
         yield
 
-    with pytest.raises(ConfigError, match="without calling it"):
-        new_app().wrap_jobs(contextmanager(plain)())
-    with pytest.raises(ConfigError, match="async around hook"):
-        new_app().wrap_jobs(asynccontextmanager(awaited))
+    async def returns(): ...
+
+    for entered in (contextmanager(plain)(), asynccontextmanager(awaited)()):
+        with pytest.raises(ConfigError, match="without calling it"):
+            new_app().wrap_jobs(entered)
+    with pytest.raises(ConfigError, match="never yields"):
+        new_app().wrap_jobs(returns)
 
 
 @pytest.mark.slow

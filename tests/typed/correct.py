@@ -186,7 +186,13 @@ def managed_resource() -> sqlite3.Connection:
     return sqlite3.connect(":memory:")
 
 
-def resources() -> None:
+@app.resource(per="job")
+async def job_resource() -> AsyncIterator[str]:
+    yield ""
+
+
+async def resources() -> None:
+    assert_type(await job_resource.aget(), str)
     assert_type(sync_resource.get(), int)
     assert_type(async_resource.get(), str)
     assert_type(managed_resource.get(), sqlite3.Connection)

@@ -8,8 +8,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
+from rota.admin.calls import job_logs
 from rota.codec.signal_types import SignalType, read_type
 from rota.model import AFTER, JobRow, Link, State, Waiting
+from rota.rules.job_logs import WARNINGS, lines_of
 from rota.rules.steps import EXPECTS, REJECTED, SKIPPED, split_name
 from rota.rules.waits import Wait
 from rota.stores.base import Store
@@ -41,14 +43,14 @@ def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[Sa
 
 
 class Marks(Struct, frozen=True):
-    """What a job has recorded about its steps, however many it has."""
+    """What a job has recorded about its steps, however many it has, and its warnings."""
 
     expected: dict[str, SignalType]
     """The types of its signals, by name."""
     rejected: set[str]
     """The names of the signals that did not fit their types."""
     warnings: list[str]
-    """Where a run went on without some saved steps, oldest first."""
+    """Where a run departed from the saved steps, oldest first, and then the warnings in the job's logs."""
 
 
 def marks_of(store: Store, job: JobRow) -> Marks:
@@ -57,7 +59,12 @@ def marks_of(store: Store, job: JobRow) -> Marks:
     tagged = [(*split_name(link.name), link) for link in links]
     rejected = {name for name, tag, _ in tagged if tag == REJECTED}
     warnings = [describe(flows, link).error or "" for _, tag, link in tagged if tag == SKIPPED]
-    return Marks(expected_types(flows, links), rejected, warnings)
+    return Marks(expected_types(flows, links), rejected, warnings + _logged_warnings(store, job))
+
+
+def _logged_warnings(store: Store, job: JobRow) -> list[str]:
+    rows = [*job_logs(store, job.id), *extended(store).logs(job.id)] if job.claim else []  # of its calls, and its own
+    return list(dict.fromkeys(line.text for line in lines_of(rows) if line.logger == WARNINGS))
 
 
 def expected_types(store: Store, links: Iterable[Link]) -> dict[str, SignalType]:

@@ -53,14 +53,25 @@ from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
 from rota.tasks.fairness import FairKey
-from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, Hook, Hooks, StartHook, SuccessHook, When, wrapping_hook
+from rota.tasks.hooks import (
+    AroundHook,
+    EnqueueHook,
+    FailureHook,
+    Hook,
+    Hooks,
+    JobContext,
+    StartHook,
+    SuccessHook,
+    When,
+    wrapping_hook,
+)
 from rota.tasks.job import Job, not_found
 from rota.tasks.limits import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
 from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.origin import current_origin, declaration_watchers
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.resources import Resource
+from rota.tasks.resources import Per, Resource, ResourceDecorator
 from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
@@ -530,11 +541,11 @@ class Rota:
         """
         return self._client.add_hook(When.AROUND, function)
 
-    def wrap_jobs(self, context: Callable[[], AbstractContextManager[object]], /) -> None:
-        """Run each attempt, and each `on_success` and `on_failure` hook, inside `with context():`.
+    def wrap_jobs(self, context: JobContext, /) -> None:
+        """Run each attempt, and each `on_success` and `on_failure` hook, inside `with context():` or `async with context():`.
 
         For Flask, pass the application's `app_context`. It nests with `around` hooks in the order of registration, but is not
-        optional like them: an error on entering or leaving it fails the attempt.
+        optional like them: an error on entering or leaving it fails the attempt. For a database session, prefer a `resource`.
         """
         module = sys._getframe(1).f_globals.get("__name__", __name__)
         self._add_hook(wrapping_hook(context, module))
@@ -585,19 +596,24 @@ class Rota:
         return self._client.add_hook(When.FAILURE, function)
 
     @overload
-    def resource(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Resource[T]: ...
+    def resource(self, function: Callable[[], AbstractAsyncContextManager[T]], /, *, per: Per = "process") -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], AbstractContextManager[T]], /) -> Resource[T]: ...
+    def resource(self, function: Callable[[], AbstractContextManager[T]], /, *, per: Per = "process") -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], AsyncIterator[T]], /) -> Resource[T]: ...
+    def resource(self, function: Callable[[], AsyncIterator[T]], /, *, per: Per = "process") -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], Iterator[T]], /) -> Resource[T]: ...
-    def resource(self, function: Callable[[], Any], /) -> Resource[Any]:
-        """Register a start-up and shutdown hook. Tasks call `get()` on the returned `Resource` for the value that it yields.
+    def resource(self, function: Callable[[], Iterator[T]], /, *, per: Per = "process") -> Resource[T]: ...
+    @overload
+    def resource(self, /, *, per: Per = "process") -> ResourceDecorator: ...
+    def resource(self, function: Callable[[], Any] | None = None, /, *, per: Per = "process") -> Any:
+        """Register a hook that opens and closes something. Tasks call `get()` on the returned `Resource` for its value.
 
         The hook is a generator function with one `yield`, or a function that returns a context manager; sync or async. Each
         process that runs jobs enters it before the first job and exits it after the last. An async hook runs on the tasks'
         event loop. If it raises at start-up, no job is claimed and `ResourceError` is raised.
+
+        With `per="job"`, it opens at its first use in an attempt, and closes before the outcome is recorded. It sees the task's
+        exception at its `yield`, and its own errors fail the attempt. One that a step opens closes with that step.
 
         >>> from rota import Rota
         >>> app = Rota("memory://")
@@ -616,8 +632,11 @@ class Rota:
         >>> app.close()
         unloading
         """
-        resource: Resource[Any] = Resource(function, self.runtime.value_of)
-        self._add_resource(resource)
+        if function is None:
+            return lambda function: self.resource(function, per=per)
+        resource: Resource[Any] = Resource(function, self.runtime.value_of, per)
+        if per == "process":
+            self._add_resource(resource)
         return resource
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> Event | None:

@@ -10,8 +10,8 @@ import threading
 import time
 from _thread import RLock
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from contextvars import Context, copy_context
 from enum import Enum, auto
 from functools import partial
@@ -53,7 +53,7 @@ from rota.model import (
     Snoozed,
     Succeeded,
 )
-from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control, is_continue
+from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control, is_continue, is_wait
 from rota.model.jobs import EXPIRED
 from rota.model.workflows import Continuation, version_link
 from rota.rules.batches import is_last_retry, is_reordered, item_failure, shared_outcome, split
@@ -64,6 +64,8 @@ from rota.rules.versions import is_newer, newer_job_outcome
 from rota.stores.base import WorkflowStore
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.events import Event, log_event, log_failed_attempt
+from rota.tasks.hooks import Hook
+from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -162,6 +164,7 @@ class Attempt:
         "read_set",
         "remote_error",
         "reservation",
+        "resource_scope",
         "result",
         "shares_outcome",
         "spent",
@@ -250,6 +253,8 @@ class Attempt:
         self.flow: object = None
         """The asyncio task or thread that calls the task function."""
         self._steps: Steps | None = None
+        self.resource_scope: ResourceScope | None = None
+        """Its per-job resources, once it has asked for one or begun a step."""
         self.read_set: tuple[Sequence[Link], bool] | None = None
         """The links that its outcome rests on, and whether the worker must check them even if it has seen no outage."""
         self.batch: BatchCall | None = None
@@ -520,6 +525,8 @@ class Attempt:
                 self.stack = monotonic(), value
             case "line" if self.log is not None:
                 self.log.append(*value)
+            case "warning":
+                self.warn(*value)
             case "finishing":
                 self.finishing = True
             case "result":
@@ -566,6 +573,49 @@ class Attempt:
         if self._steps is not None or self.job.claim == 1:
             return self._steps is not None
         return self.task.batching is None and (bool(self.task.strict_steps) or self.task.client.app.lazy_store.is_open)
+
+    def resources(self) -> ResourceScope:
+        with _attempts_lock:
+            if self.resource_scope is None:
+                self.resource_scope = ResourceScope(self, blocking=not self.task.is_coroutine)
+            return self.resource_scope
+
+    async def close_resources(self, error: BaseException | None, *, last: bool = True) -> BaseException | None:
+        """Close the per-job resources after the task has returned or raised, and return an error that this raises."""
+        if (scope := self.resource_scope) is None:
+            return None
+        had_any = bool(scope.opened)
+        if error is None or is_wait(error) or is_continue(error):
+            error = self.forbids_commit()
+        if (failure := await scope.close(error, last=last)) is not None:
+            self.fail_in_closing(failure)
+        if had_any and (failure or error) is not None and self._steps is not None:
+            self._steps.enclosing.rolled_back(contexts=False)
+        return failure
+
+    def forbids_commit(self) -> BaseException | None:
+        """Return the error that resources see if the task has gone on after its attempt. `finish_within` has its own fence."""
+        if (self.ended is None and self.stop != LOST) or self.finishing:
+            return None
+        return LeaseLost(f"the attempt of job {self.job.id} ({self.job.task}) has ended, and another may repeat its work")
+
+    def commits_steps_at(self, error: BaseException) -> bool:
+        """Return whether this is a wait after new steps, whose writes the contexts of `wrap_jobs` must keep.
+
+        Without such steps, the next run repeats all that a rollback undoes.
+        """
+        return self._steps is not None and self._steps.enclosing.has_new_step and is_wait(error)
+
+    def fail_in_closing(self, error: BaseException) -> None:
+        """Note that a resource or context has failed to close, which counts even if the job was about to be suspended."""
+        if self._steps is not None and isinstance(error, Exception):
+            self._steps.fail(error)
+
+    def warn(self, message: str, trace: str = "") -> None:
+        """Keep a warning for the job's page, in the log of this attempt."""
+        if self.log is None:
+            self.log = AttemptLog("off")
+        self.log.warn(message, "" if self.log.captures else trace)  # the log record has the traceback too
 
     def _check_not_batch(self, feature: str) -> None:
         if self.task.batching is not None:
@@ -750,6 +800,8 @@ def _perform(attempt: Attempt) -> Outcome:
         copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
             value = _call(attempt, text, batch, _wrapped)
+            if attempt.resource_scope is not None:
+                _raise_if(run_to_end(_closed(attempt, value)))
         except BaseException as error:
             if not run_to_end(_continues(attempt, error, blocking=True)):
                 raise
@@ -776,6 +828,8 @@ async def aperform(attempt: Attempt) -> Outcome:
         copies = own_copies() if mutable.get() else None
         try:
             value = await _call(attempt, text, batch, _awrapped)
+            if attempt.resource_scope is not None:
+                _raise_if(await _closed(attempt, value))
         except BaseException as error:
             if isinstance(error, GeneratorExit) or not await _continues(attempt, error, blocking=False):
                 raise
@@ -811,13 +865,26 @@ def _call(attempt: Attempt, text: str, batch: BatchCall | None, in_hooks: Callab
 
 
 async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
-    """Return whether the task raised this to continue as new. If not, end its steps."""
-    if attempt._steps is None or attempt.flow is None:
-        return False
-    if is_continue(error):
-        return True
-    await attempt._steps.finish(error, blocking=blocking)
+    """Close the resources of a task that raised. Return whether it did so to continue as new, and if not, end its steps."""
+    failure = await attempt.close_resources(error)
+    if attempt._steps is not None and attempt.flow is not None:
+        if failure is None and is_continue(error):
+            return True
+        await attempt._steps.finish(failure or error, blocking=blocking)
+    _raise_if(failure)
     return False
+
+
+async def _closed(attempt: Attempt, value: object) -> BaseException | None:
+    """Close the resources of a task that returned, and return an error that this raises."""
+    if attempt.resources().opened:
+        _check_returned(attempt, value)
+    return await attempt.close_resources(None)
+
+
+def _raise_if(error: BaseException | None) -> None:
+    if error is not None:
+        raise error
 
 
 def _returned(attempt: Attempt, value: object, batch: BatchCall | None, continuation: Continuation | None) -> Outcome:
@@ -986,42 +1053,59 @@ def _stopped(reason: str, *, started: bool = True) -> End:
 
 
 def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
-    """Run the task function inside its hooks. They also see the error for a returned awaitable."""
+    """Run the task function inside its hooks. They also see the errors of its resources, and that for a returned awaitable."""
 
     def call() -> object:
-        _check_not_stopped(attempt)
+        _before_function(attempt)
         try:
             value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+            _check_returned(attempt, value)
         except BaseException as error:
+            _raise_if(run_to_end(attempt.close_resources(error, last=False)))
             if is_continue(error):  # a hook's transaction must commit
                 return None
             raise
-        _check_returned(attempt, value)
+        _raise_if(run_to_end(attempt.close_resources(None, last=False)))
         return value
 
-    attempt.wrapped = True
-    return call_wrapped(attempt.task.hooks.before_hooks(attempt.task.name), job, call)
+    with _in_hooks(attempt) as hooks:
+        return call_wrapped(hooks, job, call)
 
 
 async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     async def call() -> object:
-        _check_not_stopped(attempt)
+        _before_function(attempt)
         try:
             value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+            _check_returned(attempt, value)
         except BaseException as error:
+            _raise_if(await attempt.close_resources(error, last=False))
             if is_continue(error):  # a hook's transaction must commit
                 return None
             raise
-        _check_returned(attempt, value)
+        _raise_if(await attempt.close_resources(None, last=False))
         return value
 
+    with _in_hooks(attempt) as hooks:
+        return await acall_wrapped(hooks, job, call)
+
+
+@contextmanager
+def _in_hooks(attempt: Attempt) -> Iterator[list[Hook]]:
     attempt.wrapped = True
-    return await acall_wrapped(attempt.task.hooks.before_hooks(attempt.task.name), job, call)
+    try:
+        yield attempt.task.hooks.before_hooks(attempt.task.name)
+    except BaseException as error:
+        if attempt._steps is not None and not is_wait(error):
+            attempt._steps.enclosing.rolled_back(contexts=True)
+        raise
 
 
-def _check_not_stopped(attempt: Attempt) -> None:
+def _before_function(attempt: Attempt) -> None:
     """Raise `LeaseLost` if the attempt ended or was asked to stop while its hooks ran, so the task does not start."""
     if attempt.ended is not None or attempt.stop is not None:
         attempt.notice_stop()
         attempt.did_not_run()
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
+    if (scope := attempt.resource_scope) is not None:
+        scope.kept = frozenset(scope.opened)

@@ -11,7 +11,7 @@ from rota.execution.attempt import TIMED_OUT, Attempt, perform
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.steps.rehearsal import RehearsedSteps
 from rota.model import Again, Claimed, Failed, Outcome
-from rota.model.control import Abandon, Retry
+from rota.model.control import Abandon, Retry, Suspend
 from rota.model.rehearsal import Finding, Verdict
 from rota.tasks.hooks import Hook, Hooks
 from rota.tasks.task import Task
@@ -57,6 +57,9 @@ class RehearsedAttempt(Attempt):
         self.request_stop(TIMED_OUT)
         if (get_loop := getattr(self.flow, "get_loop", None)) is not None:
             get_loop().call_soon_threadsafe(self.interrupt, TIMED_OUT)
+
+    def forbids_commit(self) -> BaseException | None:
+        return Suspend(0, "is only rehearsed", rolls_back=True)
 
     def note_refusal(self, action: str) -> None:
         self._refused = self._refused or f"the task {action} outside a step, which the rehearsal refused"

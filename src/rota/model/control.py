@@ -70,11 +70,15 @@ class Snooze(JobControl):
 class Suspend(BaseException):
     """Raised by a step that waits, to end the attempt until the job can continue. `except Exception` does not catch it."""
 
-    def __init__(self, wait: Micros, reason: str, parked: bool = False, listens: bool = False) -> None:
+    def __init__(
+        self, wait: Micros, reason: str, parked: bool = False, listens: bool = False, *, rolls_back: bool = False
+    ) -> None:
         super().__init__(reason)
         self.wait = wait
         self.parked = parked
         self.listens = listens
+        self.rolls_back = rolls_back
+        """Whether the transactions that it leaves must not commit."""
 
 
 class Halt(BaseException):
@@ -92,6 +96,13 @@ class Continue(BaseException):
 def is_continue(error: BaseException) -> bool:
     """Return whether the error is `Continue`, or a group that contains only those."""
     return all(map(is_continue, error.exceptions)) if isinstance(error, BaseExceptionGroup) else isinstance(error, Continue)
+
+
+def is_wait(error: BaseException) -> bool:
+    """Return whether the error only suspends the job, so that the transactions which it leaves may commit."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_wait, error.exceptions))
+    return isinstance(error, Suspend) and not error.rolls_back
 
 
 def find_job_control(error: BaseException) -> JobControl | Suspend | None:

@@ -29,6 +29,9 @@ LINE_BYTES = 4_000
 CUT = "…"
 """Ends a line that was longer than `LINE_BYTES`."""
 
+WARNINGS = "rota.warnings"
+"""The logger of the lines that a job's page shows as its warnings. They are kept whatever `job_logs` says."""
+
 LEVELS = ("TRACE", "DEBUG", "INFO", "SUCCESS", "WARNING", "ERROR", "CRITICAL")
 """Those of `logging` and loguru, from the lowest."""
 
@@ -77,6 +80,14 @@ def record_entry(record: CallRecord) -> Entry:
 def record_in(row: LogRow) -> CallRecord | None:
     """Return the record of the call that this run was part of."""
     return msgspec.json.decode(_decode(row.data)[0][4], type=CallRecord) if row.data.startswith("[[0,") else None
+
+
+def with_lines(data: str, lines: Iterable[tuple[Micros, str, str, str]]) -> str:
+    """Return a stored log with these lines after its last."""
+    entries = _decode(data) if data else []
+    return encode_entries(
+        entries + [(number, *line) for number, line in enumerate(lines, entries[-1][0] + 1 if entries else 1)]
+    )
 
 
 def has_lines(row: LogRow) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import AsyncIterator, Callable, Container, Iterator, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from enum import StrEnum
 from typing import Any, TypeVar
 
@@ -17,6 +17,7 @@ from rota.errors import ConfigError
 from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.origin import Origin, current_origin
+from rota.tasks.resources import as_context_manager
 
 
 class FailedAttempt(Struct, frozen=True):
@@ -65,6 +66,7 @@ StartHook = TypeVar("StartHook", bound=Callable[[CurrentJob], object])
 SuccessHook = TypeVar("SuccessHook", bound=Callable[[CurrentJob, Any], object])
 FailureHook = TypeVar("FailureHook", bound=Callable[[CurrentJob, FailedAttempt], object])
 AroundHook = TypeVar("AroundHook", bound=Callable[[CurrentJob], Iterator[None] | AsyncIterator[None]])
+JobContext = Callable[[], AbstractContextManager[object] | AbstractAsyncContextManager[object]]
 AnyHook = TypeVar("AnyHook", bound=Callable[..., object])
 
 
@@ -101,8 +103,13 @@ class Hook(Struct, frozen=True):
     among: Container[str] | None = None
     """The tasks of the hook's blueprint, if it has one."""
     origin: Origin = field(default_factory=current_origin)
-    context: Callable[[], AbstractContextManager[object]] | None = None
+    context: JobContext | None = None
     """What `Rota.wrap_jobs` was given. A task never runs without it."""
+
+    @property
+    def may_roll_back(self) -> bool:
+        """Whether it is a context that may be a transaction. Flask's application context is none."""
+        return self.context is not None and not getattr(self.context, "__module__", "").startswith(("flask.", "quart."))
 
     def applies_to(self, task: str) -> bool:
         return self.task in (None, task) and (self.among is None or task in self.among)
@@ -176,19 +183,29 @@ def checked_hook(when: When, function: Callable[..., Any], task: str | None = No
     return Hook(when, function, task)
 
 
-def wrapping_hook(context: Callable[[], AbstractContextManager[object]], module: str) -> Hook:
+def wrapping_hook(context: JobContext, module: str) -> Hook:
     """Return the `around` hook of a `wrap_jobs` call in this module. Raises `ConfigError` for an unusable context."""
-    if not callable(context) or hasattr(type(context), "__enter__"):
+    if not callable(context) or hasattr(type(context), "__enter__") or hasattr(type(context), "__aenter__"):
         raise ConfigError(f"wrap_jobs({brief(context)}): pass the function that returns the context, without calling it")
-    if inspect.isasyncgenfunction(inner := inspect.unwrap(context)) or inspect.iscoroutinefunction(inner):
-        raise ConfigError(f"wrap_jobs({brief(context)}): the context is async: enter it in an async around hook")
+    if inspect.iscoroutinefunction(context):
+        raise ConfigError(f"wrap_jobs({brief(context)}): it never yields: write `yield` where the task should run")
 
-    def hook(job: CurrentJob) -> Iterator[None]:
-        with context():
-            yield
+    def hook(job: CurrentJob) -> Iterator[None] | AsyncIterator[None]:
+        manager = as_context_manager(context())
+        return _inside(manager) if isinstance(manager, AbstractContextManager) else _ainside(manager)
 
     hook.__module__, hook.__qualname__ = module, WRAP_JOBS  # an isolated process imports the module
     return Hook(When.AROUND, hook, None, context=context)
+
+
+def _inside(manager: AbstractContextManager[object]) -> Iterator[None]:
+    with manager:
+        yield
+
+
+async def _ainside(manager: AbstractAsyncContextManager[object]) -> AsyncIterator[None]:
+    async with manager:
+        yield
 
 
 def _check(when: When, function: Any) -> None:

@@ -1,24 +1,31 @@
-"""`Resource`: a start-up and shutdown hook, and the value that it provides to tasks."""
+"""`Resource`: a value that is opened and closed for a process or for each job, and that tasks ask for."""
 
 from __future__ import annotations
 
 import inspect
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.tasks.origin import current_origin
 
+if TYPE_CHECKING:
+    from rota.tasks import resource_scope
+else:
+    resource_scope = LazyModule("rota.tasks.resource_scope")
+
 T = TypeVar("T")
 
+Per = Literal["process", "job"]
 ResourceFunction = Callable[[], AbstractAsyncContextManager[T] | AbstractContextManager[T] | AsyncIterator[T] | Iterator[T]]
 
 
 class Resource(Generic[T]):
-    """Something that is opened before a process's first job and closed after its last. Create one with `@app.resource`.
+    """Something that tasks use and Rota opens and closes, once in a process or for each job. Create one with `@app.resource`.
 
     >>> from rota import Rota
     >>> app = Rota("memory://")
@@ -30,7 +37,10 @@ class Resource(Generic[T]):
     {'tea': 0}
     """
 
-    def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T]) -> None:
+    def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T], per: Per = "process") -> None:
+        if per not in get_args(Per):
+            raise ConfigError(f"per={brief(per)}: pass 'job', or 'process' for a value that all jobs of a process share")
+        self.per = per
         self.manager = _manager_factory(function)
         """Returns a new context manager."""
         self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
@@ -45,8 +55,19 @@ class Resource(Generic[T]):
         self.__doc__ = function.__doc__
 
     def get(self) -> T:
-        """Return the value that the hook provided. Raises `ResourceError` if the resource is not open in this process."""
-        return self.overrides[-1] if self.overrides else self.find(self)
+        """Return the value that the hook provided. A per-job resource opens at the first call, which raises its errors.
+
+        Raises `ResourceError` if the resource is not available here.
+        """
+        if self.overrides:
+            return self.overrides[-1]
+        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.find(self)
+        return value
+
+    async def aget(self) -> T:
+        """Async version of `get`, which a per-job resource needs if its hook is async."""
+        value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
+        return value
 
     @contextmanager
     def override(self, value: T) -> Iterator[T]:
@@ -76,15 +97,28 @@ def _manager_factory(function: Any) -> Callable[[], Any]:
         raise ConfigError(f"{brief(function)} must take no arguments to be a resource: {error}") from None
     except ValueError:  # a built-in without a signature
         pass
+    return lambda: as_context_manager(function())
 
-    def create() -> Any:
-        made = function()
-        if inspect.isasyncgen(made):
-            return asynccontextmanager(lambda: made)()
-        if inspect.isgenerator(made):
-            return contextmanager(lambda: made)()
-        if not isinstance(made, AbstractAsyncContextManager | AbstractContextManager):
-            raise TypeError(f"it returned {type(made).__name__}, which is not a context manager: write `yield`, not `return`")
-        return made
 
-    return create
+def as_context_manager(made: object) -> Any:
+    """Return a sync or async context manager for what a function has returned, which may be a generator."""
+    if inspect.isasyncgen(made):
+        return asynccontextmanager(lambda: made)()
+    if inspect.isgenerator(made):
+        return contextmanager(lambda: made)()
+    if not isinstance(made, AbstractAsyncContextManager | AbstractContextManager):
+        raise TypeError(f"it returned {type(made).__name__}, which is not a context manager: write `yield`, not `return`")
+    return made
+
+
+class ResourceDecorator(Protocol):
+    """What `@app.resource(…)` returns."""
+
+    @overload
+    def __call__(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], AbstractContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], AsyncIterator[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], Iterator[T]], /) -> Resource[T]: ...

@@ -86,6 +86,12 @@ class StepScope(Protocol):
     """The `together` block and the transaction around a step, if there are any."""
 
     in_block: bool
+    is_elsewhere: bool
+    """Whether the step could not be saved in the open transaction, which is in another database than the store."""
+
+    def follow(self, connection: object) -> bool:
+        """Save the step in this connection's transaction, if that has written. Return false if it follows another."""
+        ...
 
     def locks_store(self) -> bool:
         """Return whether the transaction may keep the store's own connection from writing."""

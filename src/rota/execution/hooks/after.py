@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from contextvars import copy_context
 from typing import Any, assert_never
 
@@ -11,12 +11,15 @@ from rota._utils.contexts import own_copies
 from rota.codec.failures import reporting
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
-from rota.execution.hooks.before import HookLoop, handle_hook_error
+from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
+from rota.execution.logs.saver import save_late_warning
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
-from rota.tasks.current_job import CurrentJob, enter
+from rota.tasks.current_job import CurrentJob, attempt_of, enter
 from rota.tasks.hooks import FailedAttempt, Hook, Hooks, When
+from rota.tasks.resource_scope import ResourceScope
+from rota.tasks.resources import as_context_manager
 
 RestoreContext = Callable[[str], None] | None
 """Sets a job's propagated context variables; `None` if the app declares none."""
@@ -99,20 +102,38 @@ class AfterHooks:
                 if context is not None and self._restore is not None:
                     self._restore(context)
                 self._enter_contexts(contexts, job)
-                returned = hook.function(job, argument)
+                with ResourceScope(attempt_of(job), blocking=True):
+                    returned = hook.function(job, argument)
                 if isinstance(returned, Coroutine):
-                    self._loop.run(returned, copy_context())
+                    self._loop.run(_with_resources(job, returned), copy_context())
         except BaseException as error:  # noqa: BLE001  # logged or re-raised
-            handle_hook_error(hook, job, error)
+            handle_hook_error(hook, job, error, save_late_warning)
 
     def _enter_contexts(self, contexts: ExitStack, job: CurrentJob) -> None:
         """Enter the contexts of `wrap_jobs`. One that fails is skipped: the hook may be about to report that very failure."""
         for hook in self._hooks.of(When.AROUND, job.task):
             if hook.context is not None:
                 try:
-                    contexts.enter_context(hook.context())
+                    self._enter(contexts, as_context_manager(hook.context()))
                 except Exception as error:  # noqa: BLE001  # logged
-                    handle_hook_error(hook, job, error)
+                    handle_hook_error(hook, job, error, save_late_warning)
+
+    def _enter(self, contexts: ExitStack, manager: Any) -> None:
+        if isinstance(manager, AbstractContextManager):
+            contexts.enter_context(manager)
+            return
+        context = copy_context()
+
+        def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
+            return call_with_shared_context(context, lambda: self._loop.run(coroutine, context))
+
+        run(manager.__aenter__())
+        contexts.push(lambda *details: run(manager.__aexit__(*details)))
+
+
+async def _with_resources(job: CurrentJob, hook: Coroutine[Any, Any, object]) -> None:
+    async with ResourceScope(attempt_of(job), blocking=False):
+        await hook
 
 
 class _LostAttempt:

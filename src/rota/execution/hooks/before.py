@@ -8,10 +8,12 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import Context, copy_context
-from typing import TYPE_CHECKING, Any, TypeVar
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
 from rota._utils.loops import call_outside_loop
-from rota.tasks.current_job import CurrentJob
+from rota.codec import failure_of
+from rota.tasks.current_job import CurrentJob, attempt_of
 from rota.tasks.environment import current
 from rota.tasks.hooks import Hook, When
 
@@ -28,6 +30,14 @@ RunCoroutine = Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]]
 _MISSING: Any = object()
 
 
+class HookedAttempt(Protocol):
+    """What hooks need of `rota.execution.attempt.Attempt`, which documents it."""
+
+    def warn(self, message: str, trace: str = "") -> None: ...
+    def commits_steps_at(self, error: BaseException) -> bool: ...
+    def fail_in_closing(self, error: BaseException) -> None: ...
+
+
 def call_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callable[[], Any]) -> Any:
     """Run a synchronous task inside its hooks, in this thread and context. Returns or raises what the task does."""
     with HookLoop() as loop:
@@ -40,7 +50,7 @@ def call_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callable[[], 
                 return None, error
 
         async def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
-            return _call_with_shared_context(context, lambda: loop.run(coroutine, context))
+            return call_with_shared_context(context, lambda: loop.run(coroutine, context))
 
         return _unwrap(_run_synchronously(_run_with_hooks(hooks, job, call, run_coroutine)))
 
@@ -60,12 +70,24 @@ async def acall_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callab
     return _unwrap(await _run_with_hooks(hooks, job, call, run_coroutine))
 
 
-def handle_hook_error(hook: Hook, job: CurrentJob, error: BaseException) -> None:
-    """Log an exception from a hook, or re-raise it if it is a cancellation or Ctrl+C."""
+def handle_hook_error(
+    hook: Hook, job: CurrentJob, error: BaseException, warn: Callable[[CurrentJob, str, str], None] | None = None
+) -> None:
+    """Log an exception from a hook and keep it for the job's page, or re-raise it if it is a cancellation or Ctrl+C."""
     if _is_interruption(error):
         raise error
+    result = "which does not change the job's outcome"
+    if hook.when is When.AROUND and hook.context is None:
+        result += ': work that must succeed, such as a commit, belongs in @app.resource(per="job")'
     with suppress(Exception):  # a logging error must not fail the job
-        log.error("%s raised an error; job %s (%s) is not affected", hook, job.id, job.task, exc_info=error)
+        log.error("%s raised an error in job %s (%s), %s", hook, job.id, job.task, result, exc_info=error)
+    with suppress(Exception):
+        failure = failure_of(error)
+        (_attempt(job).warn if warn is None else partial(warn, job))(f"{hook} raised {failure.type}, {result}", failure.trace)
+
+
+def _attempt(job: CurrentJob) -> HookedAttempt:
+    return cast(HookedAttempt, attempt_of(job))
 
 
 class HookLoop:
@@ -178,6 +200,8 @@ class _Around:
 
         Returns the error of a context that fails after the task has returned, as a commit may.
         """
+        if error is not None and self.hook.context is not None and _attempt(self._job).commits_steps_at(error):
+            error = None
         try:
             if await self._advance(error):
                 self._log_misuse("yielded a second time and was closed: yield exactly once")
@@ -186,6 +210,7 @@ class _Around:
                 self._log_misuse(f"swallowed the task's {type(error).__name__}, which still counts: re-raise it")
         except BaseException as raised:  # noqa: BLE001  # logged or re-raised
             if error is None and self.hook.context is not None:
+                _attempt(self._job).fail_in_closing(raised)
                 return raised
             if error is None or not _is_same_error(raised, error):
                 handle_hook_error(self.hook, self._job, raised)
@@ -245,7 +270,7 @@ def _is_interruption(error: BaseException) -> bool:
     return task is not None and task.cancelling() > 0
 
 
-def _call_with_shared_context(context: Context, call: Callable[[], T]) -> T:
+def call_with_shared_context(context: Context, call: Callable[[], T]) -> T:
     """Make a call that runs in `context`. Copy the current variables into it first, and its variables back afterwards."""
     for variable, value in copy_context().items():
         if context.get(variable, _MISSING) is not value:

@@ -106,6 +106,9 @@ class _ForwardingAttempt(Attempt):
                 pass
         return True
 
+    def warn(self, message: str, trace: str = "") -> None:
+        self._send("warning", self.job.id, (message, trace))
+
     def count_as_first(self) -> None:
         super().count_as_first()
         self._send("first", self.job.id, None)

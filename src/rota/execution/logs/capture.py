@@ -19,7 +19,7 @@ from typing import Any
 from rota._utils.clock import Micros, machine_now
 from rota.codec.text import escape
 from rota.execution.logs.text import own_fields, text_of, text_of_loguru
-from rota.rules.job_logs import CUT, HEAD_BYTES, LINE_BYTES, TAIL_BYTES, Entry, LogMode
+from rota.rules.job_logs import CUT, HEAD_BYTES, LINE_BYTES, TAIL_BYTES, WARNINGS, Entry, LogMode
 from rota.tasks.current_job import attempt_of, running_job
 
 _ENTRY_BYTES = 40
@@ -45,10 +45,23 @@ class AttemptLog:
     It has no lock, which a task's fork could inherit while it is held. Each change to its lines is one atomic call.
     """
 
-    __slots__ = ("_head", "_head_bytes", "_numbers", "_partial", "_tail", "_tail_bytes", "changed", "mode", "stored")
+    __slots__ = (
+        "_head",
+        "_head_bytes",
+        "_numbers",
+        "_partial",
+        "_tail",
+        "_tail_bytes",
+        "captures",
+        "changed",
+        "mode",
+        "stored",
+    )
 
     def __init__(self, mode: LogMode) -> None:
         self.mode: LogMode = mode
+        self.captures = mode != "off"
+        """Whether it takes what the task logs and prints, and not only warnings."""
         self.changed = False
         """Whether it has lines that are not saved."""
         self.stored = False
@@ -59,9 +72,9 @@ class AttemptLog:
         self._head_bytes = self._tail_bytes = 0
         self._partial: dict[tuple[str, int], str] = {}
         """The unfinished printed lines, by stream and thread."""
-        if _next_call_handlers is None:
+        if _next_call_handlers is None and self.captures:
             _capture_records()
-        if _next_emit is None and _LOGURU in sys.modules:
+        if _next_emit is None and self.captures and _LOGURU in sys.modules:
             _capture_loguru()
 
     def add(self, level: str, logger: str, text: str) -> None:
@@ -74,6 +87,13 @@ class AttemptLog:
             data = escape(line[: LINE_BYTES + 1]).encode()
             kept = data.decode() if len(data) <= LINE_BYTES else data[:LINE_BYTES].decode(errors="ignore") + CUT
             self.append(machine_now(), level, logger, kept)
+
+    def warn(self, message: str, trace: str) -> None:
+        """Add a warning for the job's page, and keep the log even if the attempt succeeds."""
+        self.mode = "all"
+        self.add("WARNING", WARNINGS, message)
+        if trace:
+            self.add("ERROR", "rota", trace)
 
     def append(self, at: Micros, level: str, logger: str, text: str) -> None:
         """Add a line that is already escaped and cut."""
@@ -132,7 +152,7 @@ def _current_log() -> AttemptLog | None:
     attempt: Any = attempt_of(job)
     # An attempt has no flow in the worker of an isolated process, which logs that process's records again.
     log: AttemptLog | None = getattr(attempt, "log", None)
-    return None if log is None or attempt.flow is None or attempt.ended is not None else log
+    return None if log is None or not log.captures or attempt.flow is None or attempt.ended is not None else log
 
 
 def _capture_records() -> None:

@@ -9,12 +9,14 @@ from typing import Any
 from rota.codec import message_of
 from rota.execution.attempt import Attempt
 from rota.execution.logs.batch_calls import Item
+from rota.execution.logs.capture import AttemptLog
 from rota.model import Outcome
 from rota.model.logs import LogRow
-from rota.rules.job_logs import encode_entries, keeps_log
+from rota.rules.job_logs import encode_entries, keeps_log, with_lines
 from rota.rules.outcomes import is_retained
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
+from rota.tasks.current_job import CurrentJob, attempt_of
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -39,6 +41,18 @@ def save_call(store: Store, first: Attempt) -> None:
             log.warning("the items of a call of %s cannot be recorded: %s", first.job.task, message_of(error))
 
 
+def save_late_warning(job: CurrentJob, message: str, trace: str) -> None:
+    """Add a warning to the stored log of an attempt that has ended. The store ignores it after the next claim."""
+    if not isinstance(attempt := attempt_of(job), Attempt) or (app := attempt.task.client.app).eager:
+        return
+    if implements(app.store, "save_logs"):
+        store, claimed, lines = extended(app.store), attempt.job, AttemptLog("off")
+        lines.warn(message, trace)
+        stored = next((row.data for row in store.logs(job.id) if row.claim == claimed.claim), "")
+        data = with_lines(stored, (entry[1:] for entry in lines.entries()))
+        store.save_logs(attempt.worker, [LogRow(job.id, claimed.claim, claimed.attempt, data)])
+
+
 class LogSaver:
     """Saves logs in batches. One thread may use it at a time."""
 
@@ -59,7 +73,7 @@ class LogSaver:
                     changes += call.at_end(attempt, outcome, attempt.task.kept)
                     calls.append(call)
                 continue
-            if (own := attempt.log) is None:
+            if (own := attempt.log) is None or not implements(self._store, "save_logs"):
                 continue
             if keeps_log(own.mode, outcome) and is_retained(outcome, attempt.task.kept):
                 own.flush()

@@ -23,6 +23,7 @@ from rota.model.control import Abandon, Halt, Suspend
 from rota.rules.replay import TOP, ended
 from rota.stores.base import SignalStore, WorkflowStore
 from rota.stores.base.extended import JournalStore, Locked
+from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.task import Task
 
 T = TypeVar("T")
@@ -59,6 +60,8 @@ class StepAttempt(Protocol):
     def diverge(self) -> None: ...
     def build_on(self, links: Sequence[Link], in_doubt: bool) -> None: ...
     def count_as_first(self) -> None: ...
+    def warn(self, message: str, trace: str = "") -> None: ...
+    def resources(self) -> ResourceScope: ...
 
 
 @dataclass(eq=False)

@@ -23,6 +23,7 @@ from rota.execution.inputs import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
 from rota.execution.steps.branches import Branches
 from rota.execution.steps.continuation import Continuations
+from rota.execution.steps.enclosing import Enclosing, StepResources
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
@@ -64,6 +65,7 @@ class Steps:
         self.errors = Errors(run, self._journal, self._replay)
         self._branches = Branches(run, self._journal, self._replay, self.errors)
         self._continuations = Continuations(run, self._journal)
+        self.enclosing = Enclosing(run, self._journal)
         self._used: set[str] = set()
         self._replayed_in_block: set[str] = set()
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
@@ -82,13 +84,16 @@ class Steps:
             if (saved := run_to_end(self._begin_step(call, scope))) is not None:
                 return self._replayed(call, codec, saved)
             try:
-                with self._calling(call), self._replay.running(call), scope.watching():
+                resources = StepResources(self.enclosing, call, scope)
+                run_to_end(resources.before_call())
+                with self._calling(call), self._replay.running(call), scope.watching(), resources.own:
                     value = function(*args, **kwargs)
                 if inspect.isawaitable(value):
                     if isinstance(value, Coroutine):
                         value.close()  # otherwise Python warns that it was never awaited
                     self._run.fail(ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`"))
-                return run_to_end(self._save(call, scope, codec, value))
+                run_to_end(resources.before_save(function, args, kwargs))
+                return run_to_end(self._save(call, scope, resources, codec, value))
             except Exception:
                 run_to_end(self._replay.turn(call))
                 raise
@@ -102,11 +107,15 @@ class Steps:
             if (saved := await self._begin_step(call, scope)) is not None:
                 return self._replayed(call, codec, saved)
             try:
+                resources = StepResources(self.enclosing, call, scope)
+                await resources.before_call()
                 with self._calling(call), self._replay.running(call), scope.watching():
-                    value = function(*args, **kwargs)
-                    if inspect.isawaitable(value):
-                        value = await value
-                return await self._save(call, scope, codec, value)
+                    async with resources.own:
+                        value = function(*args, **kwargs)
+                        if inspect.isawaitable(value):
+                            value = await value
+                await resources.before_save(function, args, kwargs)
+                return await self._save(call, scope, resources, codec, value)
             except Exception:
                 await self._replay.turn(call)
                 raise
@@ -199,6 +208,12 @@ class Steps:
         """Like `halt`, once the task function has ended."""
         return self._branches.last_halt()
 
+    def fail(self, error: Exception) -> None:
+        """End the run with an error that was raised after the task function, even if the job was about to be suspended."""
+        if self._run.suspension is not None:
+            with suppress(Halt):
+                self._run.fail(error)
+
     def check_nothing_skipped(self) -> None:
         """Call it before the task completes its job in a transaction."""
         if self._run.attempt.task.strict_steps:
@@ -227,6 +242,8 @@ class Steps:
                     await self._check_return(call)
                     if self._continuations.args is not None:
                         streams = await run.io(call, self.streams.continuation)
+                elif self.enclosing.joined is not None:
+                    await run.io(call, self.enclosing.check_committed)
                 forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
                 if forgets or self._journal.has_warning or (run.halt is not None and self._replay.is_concurrent):
                     await run.io(call, self._journal.flush)
@@ -352,7 +369,7 @@ class Steps:
         self._free_block()
         self.errors.raise_again(call, saved)
 
-    async def _save(self, call: Call, scope: StepScope, codec: Signature, value: object) -> Any:
+    async def _save(self, call: Call, scope: StepScope, resources: StepResources, codec: Signature, value: object) -> Any:
         new = NewStep(self._run, self._journal, self._replay, call, codec, value)
         if (
             self.streams.is_open
@@ -362,6 +379,7 @@ class Steps:
             await self._run.io(call, self.streams.flush)
         with self._calling(call):
             scope.save(new) if call.blocking else await scope.asave(new)
+        resources.after_save()
         await self._replay.turn(call)
         return new.value
 
@@ -382,6 +400,7 @@ class Steps:
                 await replay.before_new(call)
                 if call.outer is None:
                     self._replay_if_asked()
+                self.enclosing.before_new_wait()
             in_thread = in_new_thread if runs_task_code else partial(run.io, call)
             try:
                 value = await self._look(call, stored, lambda: in_thread(lambda: look(call)))

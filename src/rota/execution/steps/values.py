@@ -112,7 +112,7 @@ class NewStep:
         if result is Joined.EXISTS:
             if step in self._journal.joined:
                 self._run.fail_for_repeat(step)
-            raise Suspend(MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}")
+            raise Suspend(MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}", rolls_back=True)
         self._journal.joined.add(step)
         self._run.read_set.add_joined(self._name)
         self.postponed()

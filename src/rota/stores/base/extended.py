@@ -605,7 +605,7 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         """Add or replace the logs of runs. Empty data deletes one. Like a claim, this need not survive a crash of the store.
 
-        A log is ignored unless its job is running, or has finished, under this claim of this worker. A job keeps its last
+        A log is ignored unless this is its job's last claim, and no other worker has or has finished it. A job keeps its last
         `MAX_RUNS` logs. They are deleted and pruned with it, and `dump` and `load` transfer `ExportedJob.logs`.
         """
         ...

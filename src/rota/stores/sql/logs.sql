@@ -1,9 +1,9 @@
 -- The queries of the logs of jobs. An entry is a `LogRow`: [job, claim, attempt, data].
 
 -- fragment: log_is_current
--- Whether the worker has the last claim of the entry `e`. A job that completed in its own transaction has already finished.
+-- Whether the worker has or had the last claim of the entry `e`. The job may have finished, or wait for its next attempt.
 (
-    (select true from rota_jobs where id = e.job and worker = :worker and claim = e.claim) is not null
+    (select true from rota_jobs where id = e.job and (worker = :worker or worker is null) and claim = e.claim) is not null
     or (select true from rota_history where id = e.job and worker = :worker and claim = e.claim) is not null
 )
 

@@ -31,6 +31,15 @@ class JobLogs:
         store.save_logs(worker, [_log(job, "")])
         assert store.logs(job.id) == []
 
+    def test_a_log_is_saved_while_its_job_waits_and_until_the_next_claim(self, store: Store) -> None:
+        store = having(store, "save_logs")
+        job = running(store, worker := join(store))
+        finish(store, worker, job, Released("later"))
+        store.save_logs(worker, [_log(job)])
+        claim(store, worker)
+        store.save_logs(worker, [_log(job, "late")])
+        assert store.logs(job.id) == [_log(job)]
+
     def test_a_job_keeps_its_last_logs_however_many_runs_were_silent(self, store: Store) -> None:
         store = having(store, "save_logs")
         job = running(store, worker := join(store))

@@ -9,7 +9,7 @@ fetch(ids)
 for _, log in ipairs(logs) do
   local id, claim, attempt, data = unpack(log)
   local job, key = load(id), logs_key(id)
-  if job and job[WORKER] == worker and job[CLAIM] == claim then
+  if job and (job[WORKER] or worker) == worker and job[CLAIM] == claim then
     if data == '' then
       call('HDEL', key, claim)
       if call('EXISTS', key) == 0 then call('SREM', LOGGED, id) end

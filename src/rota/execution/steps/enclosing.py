@@ -1,0 +1,178 @@
+"""Keeps the writes of a saved step, where a per-job resource or a `wrap_jobs` context is the transaction that holds them.
+
+A resource that a step opens closes before the step is saved. One that was open before outlasts the step. If the step has used
+that one, it is saved in its transaction, and where that is impossible the job gets a warning.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any
+from weakref import WeakSet
+
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Call, Run
+from rota.model.control import Halt, Suspend
+from rota.stores.transactions import ConnectionAdapter, adapter_for
+from rota.stores.transactions.adapter import Activity
+from rota.tasks.resource_scope import Openable, ResourceScope, selected_scope
+from rota.tasks.steps import StepScope
+
+log = logging.getLogger("rota")
+
+_CONTEXT = "a context of wrap_jobs"
+_MAX_NAMES = 5
+_warned_tasks: WeakSet[object] = WeakSet()
+
+
+class Enclosing:
+    """What a run knows about the resources and contexts around its steps."""
+
+    def __init__(self, run: Run, journal: Journal) -> None:
+        self.run = run
+        self.journal = journal
+        self.has_new_step = False
+        self.joined: tuple[Openable, str] | None = None
+        """A resource whose transaction has steps, and the last of them. Whatever is saved next must not outlive a rollback."""
+        self._gave_way = False
+        self._at_risk: dict[str, list[str]] = {}
+        """By resource or context, the steps that may have written in it without a sign."""
+        self._warned: set[Openable] = set()
+        task = run.attempt.task
+        self._is_wrapped = task.hooks.has_before and any(each.may_roll_back for each in task.hooks.before_hooks(task.name))
+
+    def saved(self, step: str, used: list[Openable], maybe_used: list[Openable], *, in_block: bool) -> None:
+        """Note a new step, and the resources in whose open transactions it is not saved."""
+        self.has_new_step, task = True, self.run.attempt.task
+        if self.run.client.app.eager:  # it runs a job once
+            return
+        for resource in set(used) - self._warned:
+            self._warned.add(resource)
+            self.journal.warn(
+                f"the step {step!r} is saved while the transaction of the resource {resource.name}, which it used, is still "
+                "open, so an error or a crash would lose its writes: use the resource only inside steps, commit inside the "
+                "step, or keep the store in that database and use step_within"
+            )
+        for resource in maybe_used:
+            self._at_risk.setdefault(f"the resource {resource.name}", []).append(step)
+        if self._is_wrapped and not in_block:
+            self._at_risk.setdefault(_CONTEXT, []).append(step)
+            if task not in _warned_tasks:
+                _warned_tasks.add(task)
+                log.warning(
+                    "task %s saves steps inside %s. If that is a transaction, an error or a crash rolls back the writes of "
+                    'steps that stay saved: make it a resource with per="job", or use step_within',
+                    task.name, _CONTEXT,
+                )  # fmt: skip
+
+    def saved_in(self, resource: Openable, step: str, *, is_wanted: bool) -> None:
+        """Note a new step in a resource's transaction. Unless that `is_wanted`, it may have effects elsewhere."""
+        self.joined = resource, step
+        if not is_wanted and resource not in self._warned:
+            self._warned.add(resource)
+            self._warn(
+                f"the step {step!r} had to be saved in the open transaction of the resource {resource.name}, so an error or a "
+                "crash before the commit makes it run again: use the resource only inside steps, or commit before this step"
+            )
+
+    def rolled_back(self, *, contexts: bool) -> None:
+        """Note that the resources, or else the `contexts`, have closed with an error."""
+        for what in [each for each in self._at_risk if (each == _CONTEXT) == contexts]:
+            steps = self._at_risk.pop(what)
+            names = ", ".join(map(repr, steps[:_MAX_NAMES])) + ", …" * (len(steps) > _MAX_NAMES)
+            self._warn(
+                f"{what} closed with an error after these steps were saved: {names}. If it is a transaction, their writes in "
+                "it are lost, because a saved step does not run again: open the transaction inside the step, or use step_within"
+            )
+
+    def before_new_wait(self) -> None:
+        """End the run if a resource must commit its steps before the wait is saved. The next run comes to it at once."""
+        if self.joined is not None:
+            self._gave_way = True
+            raise Suspend(0, "commits its steps before it waits")
+
+    def check_committed(self) -> None:
+        """Fail the job if the run has ended for a commit that did not come, because every run would end there. It blocks."""
+        if self._gave_way and self.joined is not None and self.run.stopped is None:
+            resource, step = self.joined
+            self.journal.find_committed()
+            if self.journal.value(step) is None:
+                with suppress(Halt):
+                    self.run.abandon(
+                        f"the job cannot wait, because the step {step!r} is in a transaction of the resource {resource.name}, "
+                        "which closed without a commit: commit before the wait, or let the resource commit when it closes"
+                    )
+
+    def _warn(self, message: str) -> None:
+        """Unlike `Journal.warn`, this needs no write while the task runs."""
+        log.warning("job %s (%s): %s", self.run.job.id, self.run.job.task, message)
+        self.run.attempt.warn(message)
+
+
+class StepResources:
+    """The resources of one call of a step's function: its own, and its use of those around it."""
+
+    def __init__(self, enclosing: Enclosing, call: Call, scope: StepScope) -> None:
+        attempt = enclosing.run.attempt
+        self._enclosing = enclosing
+        self._call = call
+        self._scope = scope
+        self.own = ResourceScope(attempt, blocking=call.blocking, outer=selected_scope(attempt) or attempt.resources())
+        """The block in which to call the function."""
+        self._before: dict[Openable, Activity | None] = {}
+        self._used: list[Openable] = []
+        self._maybe_used: list[Openable] = []
+        self._followed: Openable | None = None
+        """The resource in whose transaction the step is to be saved."""
+
+    async def before_call(self) -> None:
+        self._before = {each: await self._activity(opened.value) for each, opened in self.own.enclosing().items()}
+
+    async def before_save(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> None:
+        """Find the enclosing resources that the step has used, and have it saved in the transaction of one."""
+        joined = self._enclosing.joined
+        for resource, (value, *_) in self.own.enclosing().items():
+            before, now = self._before.get(resource), await self._activity(value)
+            if now is Activity.NONE:
+                continue
+            is_given = resource in self.own.shared or any(each is value for each in _inputs(function, args, kwargs))
+            has_written = before is not None and now is not None and now.value > before.value
+            if is_used := has_written or (is_given and (now is not None or hasattr(value, "commit"))):
+                self._used.append(resource)
+            elif is_given or now is Activity.WRITTEN:
+                self._maybe_used.append(resource)
+            if now is not None and self._followed is None:
+                # While it has the write lock of the store's file, no other connection can save the step.
+                has_lock = now is Activity.OPEN and adapter_for(value).system == "sqlite"
+                if (is_used or has_lock or (joined is not None and joined[0] is resource)) and self._scope.follow(value):
+                    self._followed = resource
+
+    def after_save(self) -> None:
+        enclosing, step = self._enclosing, self._call.step
+        safe = None if self._scope.is_elsewhere else self._followed
+        if safe is not None and step in enclosing.journal.joined:
+            enclosing.saved_in(safe, step, is_wanted=safe in self._used or self._scope.in_block)
+        used, maybe_used = ([each for each in found if each is not safe] for found in (self._used, self._maybe_used))
+        enclosing.saved(step, used, maybe_used, in_block=self._scope.in_block)
+
+    async def _activity(self, value: object) -> Activity | None:
+        """Return `None` unless the value is a connection that can tell."""
+        with suppress(Exception):  # a session that has failed, or that another branch is using, may raise anything
+            if isinstance(adapter := adapter_for(value), ConnectionAdapter):
+                return adapter.activity()
+            if not self._call.blocking:
+                return await adapter.aactivity()
+        return None
+
+
+def _inputs(function: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Iterator[object]:
+    """Yield the arguments of a call, and what its function is bound to or closes over."""
+    yield from (*args, *kwargs.values(), getattr(function, "__self__", None))
+    if isinstance(function, partial):
+        yield from _inputs(function.func, function.args, function.keywords)
+    for cell in getattr(function, "__closure__", None) or ():
+        with suppress(ValueError):  # the variable has no value yet
+            yield cell.cell_contents
