@@ -16,7 +16,7 @@ import trio
 from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import Rota, State
-from rota.worker.runners import coroutines
+from rota.worker.runners import loop_watchdog
 from tests.support.workers import eventually, working
 
 Loops = list[asyncio.AbstractEventLoop]
@@ -166,26 +166,15 @@ def test_async_hooks_run_on_the_tasks_loop(memory: Rota) -> None:
 def test_jobs_wait_for_a_servers_blocked_loop(
     memory: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(coroutines, "BLOCKED_AFTER", 0.5)
+    monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.5)
     record, loops = recording(memory)
 
     async def main() -> None:
         async with memory.lifespan(worker=True)(None):
             job = record.enqueue()
-            eventually(lambda: "async jobs must wait" in caplog.text)
+            eventually(lambda: "`await job.await_()`, or start the worker with own_loop=True" in caplog.text)
             await job.await_(60)
         assert loops == [asyncio.get_running_loop()]
-
-    asyncio.run(main())
-
-
-def test_a_blocking_wait_on_the_callers_loop_does_not_deadlock(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(coroutines, "BLOCKED_AFTER", 0.5)
-    record, _ = recording(memory)
-
-    async def main() -> None:
-        async with memory.lifespan(worker=True)(None):
-            assert record.enqueue().wait(60).status is State.SUCCEEDED
 
     asyncio.run(main())
 
@@ -210,6 +199,26 @@ def test_a_worker_outlives_the_loop_that_started_it(memory: Rota) -> None:
     finally:
         worker.stop()
     assert attempts[0] == threading.get_ident() != attempts[1]
+
+
+def test_a_job_is_released_if_the_program_closes_the_loop_without_cancelling_it() -> None:
+    program = """
+import asyncio, threading
+from rota import Rota
+app, began = Rota("memory://"), threading.Event()
+@app.task(max_attempts=1)
+async def interrupted():
+    if not began.is_set():
+        began.set()
+        await asyncio.Event().wait()
+job, worker, loop = interrupted.enqueue(), app.beside(), asyncio.new_event_loop()
+loop.run_until_complete(worker.astart())
+loop.run_until_complete(asyncio.to_thread(began.wait))
+loop.close()
+print(job.wait(30).status.value)
+"""
+    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
+    assert ended.stdout == "succeeded\n"
 
 
 def test_async_methods_work_under_trio(memory: Rota) -> None:

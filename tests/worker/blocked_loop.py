@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextvars import ContextVar
 
 import pytest
 
 from rota.worker import Worker
 from rota.worker.dispatch import timeouts
-from rota.worker.runners import coroutines
+from rota.worker.runners import coroutines, loop_watchdog
 from support.patience import PATIENCE
-
-seen: ContextVar[str] = ContextVar("seen", default="nothing")
 
 
 class Gate:
@@ -44,22 +41,16 @@ def gate() -> Iterator[Gate]:
     gate.open.set()
 
 
-@pytest.fixture
-def store_url() -> str:
-    """One store: loops know none, and what they hand back goes the way of every outcome."""
-    return "memory://"
-
-
 @pytest.fixture(autouse=True)
 def sooner(monkeypatch: pytest.MonkeyPatch) -> None:
     """The loop counts as blocked after two looks in half a second: that it may take five only makes tests long."""
-    monkeypatch.setattr(coroutines, "BLOCKED_AFTER", 0.5)
-    monkeypatch.setattr(coroutines, "BLOCKED_AFTER_AT_SHUTDOWN", 0.5)
-    monkeypatch.setattr(coroutines, "_PING_INTERVAL", 0.25)
+    monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.5)
+    monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER_AT_SHUTDOWN", 0.5)
+    monkeypatch.setattr(loop_watchdog, "_PING_INTERVAL", 0.25)
     monkeypatch.setattr(coroutines, "_CLOSE_TIMEOUT", 0.5)
     monkeypatch.setattr(timeouts, "_INTERRUPT_GRACE", 1.0)
 
 
-def loops_blocked(worker: Worker, loops: int = 1) -> bool:
+def is_blocked(worker: Worker) -> bool:
     found = worker._coroutines
-    return found is not None and sum(loop.blocked for loop in found._loops) == loops
+    return found is not None and found.watchdog.refusal is not None

@@ -6,7 +6,7 @@ import threading
 import time
 
 from rota.execution.stacks import gc_paused, jobs_in_executors, stack_of
-from rota.worker.runners.event_loop import _waits_for_job, find_blocking_task
+from rota.worker.runners.loop_watchdog import find_blocker
 
 
 def descend(depth):
@@ -29,8 +29,7 @@ def read():
     for _ in range(20):
         stack_of("job", busy)
         jobs_in_executors()
-        find_blocking_task(busy, [])
-        _waits_for_job(busy)
+        find_blocker(busy, [])
 
 
 busy = threading.Thread(target=work, daemon=True)

@@ -1,4 +1,4 @@
-"""A coroutine that does not come back to its loop keeps nothing from going on but what had begun beside it."""
+"""A coroutine that blocks the event loop breaks no other job: async ones wait or go to other workers, and sync ones run."""
 
 from __future__ import annotations
 
@@ -10,32 +10,164 @@ import pytest
 
 from rota import Rota, current_job
 from rota.model import State
+from rota.worker.runners import loop_watchdog
+from stores.test_custom_stores import MakeApp, make_app
 from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker.blocked_loop import Gate, gate, loops_blocked, seen, sooner, store_url
+from worker.blocked_loop import Gate, gate, is_blocked, sooner
 
-__all__ = ["gate", "sooner", "store_url"]  # fixtures
+__all__ = ["gate", "make_app", "sooner"]  # fixtures
 
 
-@pytest.mark.parametrize("how", [Gate.block, Gate.compute])
-def test_coroutines_that_have_not_begun_do_so_elsewhere(app: Rota, gate: Gate, how: Callable[[Gate], None]) -> None:
+@pytest.mark.all_stores
+@pytest.mark.parametrize(("how", "options"), [(Gate.block, {}), (Gate.compute, {}), (Gate.block, {"concurrency": 50})])
+def test_async_jobs_stay_queued_until_the_loop_is_free(
+    app: Rota, gate: Gate, how: Callable[[Gate], None], options: dict[str, int]
+) -> None:
+    loops = []
+
     @app.task
     async def blocks() -> None:
+        loops.append(asyncio.get_running_loop())
         how(gate)
 
-    @app.task
+    @app.task(max_attempts=1, **options)
     async def quick() -> None:
-        await asyncio.sleep(0)
+        loops.append(asyncio.get_running_loop())
 
-    with working(app, concurrency=4):
+    @app.task(**options)
+    def plain() -> None: ...
+
+    with working(app, concurrency=4, poll=600) as worker:
         blocked = blocks.enqueue()
         assert gate.reached()
-        jobs = quick.enqueue_many([()] * 10)
-        assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
-        assert {job.row.excused for job in jobs} == {0}, "a job went back to the store"
-        assert blocked.refresh().status is State.RUNNING
+        jobs = quick.enqueue_many([()] * 6)
+        eventually(lambda: is_blocked(worker))
+        assert plain.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+        eventually(lambda: all(job.refresh().status is State.QUEUED for job in jobs))
+        releases = [job.row.excused for job in jobs]
+        jobs.append(quick.enqueue())
+        for _ in range(3):
+            assert plain.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+        assert [job.refresh().row.excused for job in jobs] == [*releases, 0], "the worker claimed a job that it cannot run"
+        assert {(job.status, job.attempt) for job in jobs} == {(State.QUEUED, 0)}
         gate.open.set()
-        assert blocked.wait(PATIENCE).status is State.SUCCEEDED
+        assert {(job.wait(PATIENCE).status, job.attempt) for job in (blocked, *jobs)} == {(State.SUCCEEDED, 1)}
+    assert loops == [loops[0]] * 8
+
+
+@pytest.mark.all_stores
+def test_another_worker_runs_the_async_jobs(app: Rota, gate: Gate) -> None:
+    @app.task
+    async def blocks() -> None:
+        gate.block()
+
+    @app.task
+    async def quick() -> None: ...
+
+    with working(app, poll=600) as worker:
+        blocks.enqueue()
+        assert gate.reached()
+        claimed = quick.enqueue()
+        with working(app, poll=600):
+            eventually(lambda: is_blocked(worker))
+            assert (claimed.wait(PATIENCE).status, claimed.attempt) == (State.SUCCEEDED, 1)
+            for _ in range(5):
+                assert (quick.enqueue().wait(PATIENCE).row.excused) == 0
+        gate.open.set()
+
+
+def test_a_store_that_cannot_skip_tasks_gets_the_jobs_back_with_a_delay(make_app: MakeApp, gate: Gate) -> None:
+    with make_app() as custom:
+
+        @custom.task
+        async def blocks() -> None:
+            gate.block()
+
+        @custom.task
+        async def quick() -> None: ...
+
+        with working(custom):
+            blocks.enqueue()
+            assert gate.reached()
+            job = quick.enqueue()
+            eventually(lambda: job.refresh().status is State.SCHEDULED)
+            gate.open.set()
+            assert (job.wait(PATIENCE).status, job.attempt) == (State.SUCCEEDED, 1)
+
+
+def test_async_hooks_of_sync_tasks_wait_for_the_loop(app: Rota, gate: Gate) -> None:
+    loops = []
+
+    @app.task
+    async def blocks() -> None:
+        loops.append(asyncio.get_running_loop())
+        gate.block()
+
+    @app.task
+    def before() -> None: ...
+
+    @app.task
+    def after() -> None: ...
+
+    @before.on_start
+    @after.on_success
+    async def hook(*_: object) -> None:
+        loops.append(asyncio.get_running_loop())
+
+    with working(app) as worker:
+        blocks.enqueue()
+        eventually(lambda: is_blocked(worker))
+        job = before.enqueue()
+        for _ in range(2):
+            assert after.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+        assert job.refresh().status is State.QUEUED
+        gate.open.set()
+        eventually(lambda: len(loops) == 4)
+    assert loops == [loops[0]] * 4
+
+
+@pytest.mark.parametrize("ping_interval", [0.25, 600], ids=["after a missed ping", "before the first ping"])
+def test_a_timeout_waits_while_another_job_blocks_the_loop(
+    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, ping_interval: float
+) -> None:
+    monkeypatch.setattr(loop_watchdog, "_PING_INTERVAL", ping_interval)
+    began = threading.Event()
+
+    @app.task(timeout=1, max_attempts=1)
+    async def sound() -> None:
+        began.set()
+        await asyncio.to_thread(gate.open.wait, PATIENCE)
+        if ping_interval < 1:
+            await asyncio.sleep(0.2)  # the rest of its time is still there
+
+    @app.task(timeout=1, max_attempts=1)
+    async def blocks() -> None:
+        gate.block()
+
+    with working(app):
+        job = sound.enqueue()
+        assert began.wait(PATIENCE)
+        assert blocks.enqueue().wait(PATIENCE).reason == "timed out after 1 s"
+        assert job.refresh().status is State.RUNNING
+        gate.open.set()
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
+
+
+def test_a_job_times_out_on_a_loop_that_other_jobs_keep_busy(app: Rota, gate: Gate) -> None:
+    @app.task
+    async def busy() -> None:
+        while not gate.open.wait(0.01):  # noqa: ASYNC110
+            await asyncio.sleep(0)
+
+    @app.task(timeout=0.2, max_attempts=1)
+    async def hangs() -> None:
+        await asyncio.Event().wait()
+
+    with working(app):
+        busy.enqueue()
+        assert hangs.enqueue().wait(PATIENCE).reason == "timed out after 0.2 s"
+        gate.open.set()
 
 
 def test_jobs_get_the_slots_of_task_functions_that_wait_for_the_blocked_loop(app: Rota, gate: Gate) -> None:
@@ -53,15 +185,12 @@ def test_jobs_get_the_slots_of_task_functions_that_wait_for_the_blocked_loop(app
     @app.task
     def plain() -> None: ...
 
-    @app.task
-    async def coroutine() -> None: ...
-
     with working(app, concurrency=4) as worker:
         begun = waits.enqueue_many([()] * 3)
         eventually(lambda: len(started) == 3)
         begun.append(blocks.enqueue())
         assert gate.reached()
-        jobs = [kind.enqueue() for _ in range(10) for kind in (plain, coroutine)]
+        jobs = plain.enqueue_many([()] * 10)
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
         assert {job.refresh().status for job in begun} == {State.RUNNING}
         gate.open.set()
@@ -135,7 +264,7 @@ def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_o
         gate.block()
 
     @app.task
-    async def quick() -> None: ...
+    def quick() -> None: ...
 
     with working(app, concurrency=1) as worker:
         blocked = blocks.enqueue()
@@ -143,86 +272,10 @@ def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_o
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         assert (blocked.refresh().status, blocked.reason) == (State.FAILED, "timed out after 0.2 s")
         gate.open.set()
-        eventually(lambda: not loops_blocked(worker))
+        eventually(lambda: not is_blocked(worker))
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         eventually(lambda: worker._slots.free == 1)
     assert blocked.refresh().status is State.FAILED
-
-
-def test_a_task_function_that_waits_for_the_blocked_loop_past_its_time_out_fails(app: Rota, gate: Gate) -> None:
-    began = threading.Event()
-
-    @app.task(timeout=2, max_attempts=1)
-    async def waits() -> None:
-        began.set()
-        await asyncio.sleep(PATIENCE)
-
-    @app.task
-    async def blocks() -> None:
-        gate.block()
-
-    with working(app, concurrency=2) as worker:
-        waiting = waits.enqueue()
-        assert began.wait(PATIENCE)  # a last attempt is `running` while its start is still being recorded
-        blocks.enqueue()
-        assert gate.reached()
-        assert (waiting.wait(PATIENCE).status, waiting.reason) == (State.FAILED, "timed out after 2 s")
-        assert loops_blocked(worker)
-        gate.open.set()
-        eventually(lambda: worker._slots.free == 2)
-
-
-def test_every_loop_may_be_blocked_and_a_job_runs_on_another(app: Rota, gate: Gate) -> None:
-    @app.task
-    async def blocks() -> None:
-        gate.block()
-
-    @app.task
-    async def quick() -> None: ...
-
-    with working(app, concurrency=4) as worker:
-        blocked = blocks.enqueue_many([()] * 3)
-        assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        eventually(lambda: loops_blocked(worker, loops=3))
-        gate.open.set()
-        assert {job.wait(PATIENCE).status for job in blocked} == {State.SUCCEEDED}
-
-
-def test_work_comes_back_to_the_first_loop(app: Rota, gate: Gate) -> None:
-    @app.task
-    async def blocks() -> None:
-        gate.block()
-
-    @app.task(keep_result=True)
-    async def where() -> str:
-        return threading.current_thread().name
-
-    with working(app, concurrency=2) as worker:
-        blocks.enqueue()
-        assert gate.reached()
-        assert where.enqueue().wait(PATIENCE).result() != "rota-loop"
-        gate.open.set()
-        eventually(lambda: loops_blocked(worker, loops=0))
-        assert where.enqueue().wait(PATIENCE).result() == "rota-loop"
-
-
-def test_task_functions_on_another_loop_share_no_context(app: Rota, gate: Gate) -> None:
-    @app.task
-    async def blocks() -> None:
-        gate.block()
-
-    @app.task(keep_result=True)
-    async def looks() -> str:
-        before = seen.get()
-        seen.set("a body's")
-        return before
-
-    with working(app, concurrency=2):
-        blocks.enqueue()
-        assert gate.reached()
-        jobs = looks.enqueue_many([()] * 5)
-        assert {job.wait(PATIENCE).result() for job in jobs} == {"nothing"}
-        gate.open.set()
 
 
 @pytest.mark.parametrize("how", ["itself", "in a task of its own", "in a callback"])
@@ -261,20 +314,6 @@ def test_the_log_names_the_blocking_job_and_line(app: Rota, gate: Gate, caplog: 
     assert "run_forever" not in error.getMessage()
 
 
-def test_what_an_ended_task_function_left_on_the_loop_blocks_nothing_either(app: Rota, gate: Gate) -> None:
-    @app.task
-    async def leaves() -> None:
-        asyncio.get_running_loop().call_later(0.01, gate.block)
-
-    @app.task
-    async def quick() -> None: ...
-
-    with working(app, concurrency=1):
-        assert leaves.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert gate.reached()
-        assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-
-
 def test_nothing_watches_while_no_coroutine_runs(app: Rota) -> None:
     @app.task
     async def quick() -> None: ...
@@ -283,5 +322,5 @@ def test_nothing_watches_while_no_coroutine_runs(app: Rota) -> None:
         quick.enqueue().wait(PATIENCE)
         found = worker._coroutines
         assert found is not None
-        eventually(lambda: not found._busy.is_set())
-        assert not any(loop._ping_pending for loop in found._loops)
+        eventually(lambda: not found.watchdog._busy.is_set())
+        eventually(lambda: not found.watchdog._ping_pending)

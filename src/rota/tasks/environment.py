@@ -44,8 +44,6 @@ class Environment:
         """The app's own list, which grows as modules are imported. It also identifies the app."""
         self.borrowed = borrowed
         """Whether the loop is the program's."""
-        self.serves_requests = False
-        """Whether the loop is a web server's."""
         self.values: dict[Resource[Any], Any] = {}
         self.users = 0
         self.blocked = False
@@ -83,10 +81,6 @@ class Environment:
         """Whether the loop cannot run until the caller returns."""
         loop = self.events.loop
         return loop is not None and (loop is running_loop() or loop in waiting_loops.get())
-
-    @property
-    def has_async_resources(self) -> bool:
-        return any(holder.uses_loop for holder in self._holders)
 
     @property
     def is_open(self) -> bool:

@@ -43,8 +43,6 @@ class ResourceHolder:
         self.settled = threading.Event()
         """Set once all resources are open, or one has failed and the others are closed again."""
         self.error: ResourceError | None = None
-        self.uses_loop = False
-        """Whether an async resource is open, whose value works only on this loop."""
         self._values = values
         self._on_cancel = on_cancel
         self._exits: list[tuple[Resource[Any], Callable[[], Awaitable[object]]]] = []
@@ -97,7 +95,6 @@ class ResourceHolder:
             manager = await self._in_thread(resource.manager) if resource.is_sync_class else resource.manager()
             if isinstance(manager, AbstractAsyncContextManager):
                 self._values[resource] = await manager.__aenter__()
-                self.uses_loop = True
                 self._exits.append((resource, partial(manager.__aexit__, None, None, None)))
             else:
                 await self._in_thread(partial(self._enter_sync, resource, manager))

@@ -224,10 +224,10 @@ class Slots:
         return reassigned
 
     def cut_off(self, attempt: Attempt, outcome: Outcome) -> None:
-        """End an attempt at a forced stop, and track it in `outliving` until its runner calls `end`."""
+        """End an attempt at a forced stop. Unless it is suspended, track it in `outliving` until its runner calls `end`."""
         attempt.stop_clock()
         with self._lock:
-            if self._end(attempt, outcome) and attempt.started is not None:
+            if self._end(attempt, outcome) and attempt.started is not None and attempt not in self._stuck:
                 self.outliving.add(attempt)
         self.wakeup.notify()
 

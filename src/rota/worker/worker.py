@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import logging
 import math
 import signal
@@ -35,11 +36,12 @@ from rota.model import Rotation, WorkerRow
 from rota.rules.options import MAX_INT32
 from rota.rules.queue_choice import QueuesOption, choose_queues
 from rota.rules.settings import check_lease
-from rota.stores.base import Store
+from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
 from rota.tasks.environment import Environment
+from rota.tasks.task import Task
 from rota.worker import primitives
 from rota.worker.burst import CHECK_INTERVAL, Burst
 from rota.worker.dispatch.dispatcher import Dispatcher
@@ -181,8 +183,8 @@ class Worker(Generic[AppT]):
         self._history: HistoryFlusher | None = None
         self._pruner: Pruner | None = None
         self._error: BaseException | None = None
-        self._outdated: str | None = None
-        self._outdated_lock = threading.Lock()
+        self._exit_reason: str | None = None
+        self._exit_lock = threading.Lock()
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = primitives.wakeup()  # wakes the main thread in `run`
@@ -313,7 +315,7 @@ class Worker(Generic[AppT]):
         if self._error is not None:
             return kind_and_message(self._error)
         failed = None if self._dispatcher is None else self._dispatcher.failed
-        return failed or (self._outdated if self._ended.is_set() else None)
+        return failed or (self._exit_reason if self._ended.is_set() else None)
 
     def health(self) -> Health:
         """Return whether the worker is live and ready, without calling the store. A store outage affects only readiness."""
@@ -342,10 +344,13 @@ class Worker(Generic[AppT]):
         )
 
     def _shut_out(self, error: SchemaMismatch) -> None:
-        """Shut down gracefully, because the store no longer accepts this version. The exit status is that of an error."""
-        reason = f"this worker exits: {message_of(error)}"
-        with self._outdated_lock:
-            first, self._outdated = self._outdated is None, self._outdated or reason
+        """Exit, because the store no longer accepts this version."""
+        self._exit(f"this worker exits: {message_of(error)}")
+
+    def _exit(self, reason: str) -> None:
+        """Shut down gracefully, with the exit status of an error."""
+        with self._exit_lock:
+            first, self._exit_reason = self._exit_reason is None, self._exit_reason or reason
         if first:
             with suppress(Exception):  # a logging failure must not prevent the stop
                 log.critical("%s", reason)
@@ -494,11 +499,29 @@ class Worker(Generic[AppT]):
         with self._coroutines_lock:  # the dispatcher and a runner may reach the first coroutine together
             if self._coroutines is None:
                 from rota.worker.runners.coroutines import Coroutines
+                from rota.worker.runners.loop_watchdog import LoopOwner
 
                 assert self._environment is not None
-                self._coroutines = Coroutines(self._slots, self._start, self._environment)
+                assert self._store is not None
+                assert self._dispatcher is not None
+                skips_tasks = supports(self._store, Feature.ROLLING_DEPLOYS)
+                owner = LoopOwner(self._set_blocked, self._exit, skips_tasks, self._owns_environment)
+                self._coroutines = Coroutines(self._slots, self._environment, owner)
+                self._dispatcher.timeouts.is_stalled = self._coroutines.watchdog.is_stalled
             return self._coroutines
+
+    def _set_blocked(self, blocked: bool) -> None:
+        """Leave the tasks that need the event loop to other workers, or take them again."""
+        if self._dispatcher is not None and self._store is not None and supports(self._store, Feature.ROLLING_DEPLOYS):
+            tasks = list(self.app.tasks.values()) if blocked else []
+            self._dispatcher.skip_blocked(tuple(task.name for task in tasks if _needs_loop(task)))
 
     # The names of earlier releases.
     bury, after_fall, fallen = expire_worker, report_crash, crash_row
     signs = property(lambda self: self.liveness, lambda self, value: setattr(self, "liveness", value))
+
+
+def _needs_loop(task: Task[..., Any, Any]) -> bool:
+    """Return whether the task, or a hook that runs with it, is a coroutine in the worker's process."""
+    hooks = [] if task.isolated else [hook.function for hook in task.hooks.before_hooks(task.name)]
+    return task.on_loop or any(inspect.iscoroutinefunction(each) or inspect.isasyncgenfunction(each) for each in hooks)

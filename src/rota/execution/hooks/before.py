@@ -91,7 +91,10 @@ def _attempt(job: CurrentJob) -> HookedAttempt:
 
 
 class HookLoop:
-    """Runs the async hooks of synchronous code on the tasks' loop, or on its own if that cannot run. Owned by one thread."""
+    """Runs the async hooks of synchronous code on the tasks' loop, whose clients they share, even if they must wait for it.
+
+    It has a loop of its own only if that one has ended or is waiting for the caller. Owned by one thread.
+    """
 
     def __init__(self) -> None:
         self._runner: Runner | None = None
@@ -99,7 +102,7 @@ class HookLoop:
     def run(self, coroutine: Coroutine[Any, Any, T], context: Context) -> T:
         """Run the coroutine to completion in this context."""
         environment = current.get()
-        if environment is not None and not (environment.blocked or environment.ended or environment.would_deadlock):
+        if environment is not None and not (environment.ended or environment.would_deadlock):
             return environment.events.run(coroutine, context)
         from asyncio import Runner
 

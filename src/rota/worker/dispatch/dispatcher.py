@@ -60,7 +60,8 @@ class _LeaseExpired(StoreUnavailable):
 class Dispatcher:
     """The loop that connects the slots to the store.
 
-    Any thread may call `notify`, `stop` and `fail`, and read `failed` and the properties. The rest is for its own thread.
+    Any thread may call `notify`, `skip_blocked`, `stop` and `fail`, and read `failed` and the properties.
+    The rest is for its own thread.
     """
 
     def __init__(
@@ -84,7 +85,7 @@ class Dispatcher:
         self._poll = min(poll, liveness.every)
         self._liveness = liveness
         self._shut_out = shut_out
-        self._timeouts = Timeouts(slots)
+        self.timeouts = Timeouts(slots)
         self.hooks = HookThread(app, store, self.notify)
         self.history = HistoryRecorder.of(store, app.settings.history, app.now, resends=True)
         self.job_logs = JobLogs(store, slots)
@@ -143,6 +144,11 @@ class Dispatcher:
         """Signal that the store may have new jobs."""
         self._poller.notify()
         self._wakeup.notify()
+
+    def skip_blocked(self, tasks: tuple[str, ...]) -> None:
+        """Leave these tasks, and no others, to workers whose event loop is not blocked."""
+        if self._poller.skip_blocked(tasks):
+            self.notify()
 
     def stop(self, release_in: float) -> None:
         """Stop claiming, and release unfinished jobs in `release_in` seconds. A later call may shorten that time."""
@@ -240,10 +246,10 @@ class Dispatcher:
         self._liveness.led()
         self.stepped_at = monotonic()
         self._poller.update()
-        self._timeouts.end_overdue()
+        self.timeouts.end_overdue()
         if self._shutdown.begun:
             self._shutdown.step()
-        elif reason := self._timeouts.fatal_reason():
+        elif reason := self.timeouts.fatal_reason():
             self.fail(reason)
         else:
             self._fetcher.release_overdue()

@@ -102,7 +102,7 @@ class Fetcher:
         if self._poller.turns.rotation is not None or self._claims_suspended():  # a handover goes by due time
             return None
         queues = self._poller.served_queues()
-        if self._poller.queues.paused_tasks:  # a handover cannot skip them
+        if self._poller.queues.paused_tasks or self._poller.blocked_tasks:  # a handover cannot skip them
             return None
         return ClaimRequest(worker, queues, size, handover=terms, skip_paused=True)
 

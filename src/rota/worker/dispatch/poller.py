@@ -25,7 +25,7 @@ _QUIET_FACTOR = 4
 
 
 class Poller:
-    """Used only by the dispatcher thread, except for `notify`.
+    """Used only by the dispatcher thread, except for `notify` and `skip_blocked`.
 
     A worker that runs out of jobs marks itself asleep in the store and is notified from then on. While it is awake, inserts
     send it no notification and it claims with every batch of outcomes.
@@ -54,7 +54,7 @@ class Poller:
         self._asleep_as: str | None = None
         self._selective = store if isinstance(store, SelectiveWakeups) else None
         self._skipped_when_idle = False
-        """Whether the worker skipped foreign tasks when it was last marked asleep."""
+        """Whether the worker skipped foreign or blocked tasks when it was last marked asleep."""
         self._full_claims = 0
         self._empty_claims = Frequency()
         """A stream of them comes from jobs that are delayed or go to other workers, not from new queues or pauses."""
@@ -64,6 +64,8 @@ class Poller:
         self._limit_opens_at: float | None = None
         """When a rate limit or cooldown next admits a job."""
         self.foreign = ForeignTasks(store, registration)
+        self.blocked_tasks: tuple[str, ...] = ()
+        """The tasks that need the event loop, while it is blocked."""
         self._requested_at = self._quiet_until = 0.0
         self.should_claim = True
         """Whether there may be jobs that no claim has covered yet."""
@@ -73,6 +75,13 @@ class Poller:
     def notify(self) -> None:
         """Signal that there may be new jobs. Any thread may call this."""
         self._notified = True
+
+    def skip_blocked(self, tasks: tuple[str, ...]) -> bool:
+        """Set `blocked_tasks`, and return whether that changed them. Any thread may call this."""
+        if tasks == self.blocked_tasks:
+            return False
+        self.blocked_tasks, self._rescan_at = tasks, 0.0
+        return True
 
     @property
     def asleep(self) -> bool:
@@ -92,7 +101,7 @@ class Poller:
             self._expect_jobs()
             self.promoter.promote_within(REFRESH_INTERVAL)
             self.queues.expect_pause()  # the notification may also be for a pause
-        if self._selective is not None and bool(self.foreign.by_queue) != self._skipped_when_idle and self.asleep:
+        if self._selective is not None and self._skips() != self._skipped_when_idle and self.asleep:
             self._set_asleep(True)
         if self._limit_opens_at is not None and now >= self._limit_opens_at:
             self._limit_opens_at = None
@@ -116,15 +125,15 @@ class Poller:
         if self.queues.serves_all and not self.queues.discovery_due_at:
             self.queues.discover()  # the first claim must not pass over a queue that no task declares
         request = self._request(size, self._claim_cursor())
-        if skip := self.skipped(self.foreign.current()):
+        if skip := self.skipped(self.foreign.current(), self.blocked_tasks):
             self._requested_at = self._clock()
             return replace(request, skip_tasks=skip)
         return request
 
-    def skipped(self, foreign: Mapping[str, tuple[str, ...]]) -> Mapping[str, tuple[str, ...]]:
-        """Return the tasks that claims skip, by queue: the `foreign` ones and the paused ones."""
-        paused = self.queues.paused_tasks
-        return {queue: (*foreign.get(queue, ()), *paused) for queue in self.queues.names} if paused else foreign
+    def skipped(self, foreign: Mapping[str, tuple[str, ...]], blocked: tuple[str, ...] = ()) -> Mapping[str, tuple[str, ...]]:
+        """Return the tasks that claims skip, by queue: the `foreign` ones, the paused ones and the `blocked` ones."""
+        tasks = self.queues.paused_tasks + blocked
+        return {queue: (*foreign.get(queue, ()), *tasks) for queue in self.queues.names} if tasks else foreign
 
     def claim_again(self) -> None:
         """Make a claim due, unless a pending one comes back short."""
@@ -145,7 +154,9 @@ class Poller:
 
     def request_on_notify(self, size: int) -> ClaimRequest | None:
         """Return the claim to send as soon as the store notifies this worker."""
-        return self._request(size, {}) if size > 0 and self.asleep and not self.skipped(self.foreign.by_queue) else None
+        if size > 0 and self.asleep and not (self.foreign.by_queue or self.queues.paused_tasks or self.blocked_tasks):
+            return self._request(size, {})
+        return None
 
     def after_claim(self, request: ClaimRequest, claimed: Sequence[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether more jobs remain. `notifications` is the count when it was sent."""
@@ -273,9 +284,13 @@ class Poller:
         if self.queues.should_discover:
             self.queues.discover()  # a backlog in known queues must not hide a new queue
 
+    def _skips(self) -> bool:
+        """Return whether claims skip jobs that other workers can run."""
+        return bool(self.foreign.by_queue or self.blocked_tasks)
+
     def _set_asleep(self, asleep: bool) -> None:
         worker = self._registration.id
-        skips = bool(self.foreign.by_queue)  # it may then be woken in vain, so other workers must back it up
+        skips = self._skips()  # it may then be woken in vain, so other workers must back it up
         if asleep and self._selective is not None and not skips:
             self._selective.rest_until_needed(worker, round(self._poll * SECOND))
         else:

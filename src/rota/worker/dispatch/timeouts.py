@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import threading
+from collections.abc import Callable
 
 from msgspec import Struct
 
@@ -30,6 +31,8 @@ ALL_BLOCKED_TIMEOUT = 60.0
 """Seconds for which abandoned jobs may occupy every slot before the worker exits."""
 _THREAD_RETRY = 1.0
 """Seconds before trying again after a thread could not be started."""
+_STALL_CHECK = 0.05
+"""Seconds between checks of an overdue job whose event loop is running other code."""
 
 
 class _PolicyCall(Struct, frozen=True):
@@ -44,6 +47,8 @@ class Timeouts:
     def __init__(self, slots: Slots) -> None:
         self._slots = slots
         self._policy_calls: list[_PolicyCall] = []
+        self.is_stalled: Callable[[Attempt], bool] = lambda _attempt: False
+        """Returns whether other code keeps an attempt from running."""
 
     def end_overdue(self) -> None:
         """Interrupt overdue jobs. A thread cannot be stopped, so its job is recorded as failed while it keeps running."""
@@ -52,6 +57,9 @@ class Timeouts:
         now = monotonic()
         for attempt in list(self._slots.timed):
             if attempt.deadline is None or now < attempt.deadline:
+                continue
+            if self.is_stalled(attempt):
+                attempt.extend_deadline(now + _STALL_CHECK)
                 continue
             stoppable = attempt.task.is_coroutine or attempt.task.isolated or attempt.cancel is not None
             if not attempt.interrupted:

@@ -46,9 +46,7 @@ class Lifespan:
             stack.push_async_callback(self._close)
             state = None if self._inner is None else await stack.enter_async_context(self._inner(application))
             if self._make is not None:
-                worker = self._make()
-                worker._serves_requests = True
-                await stack.enter_async_context(worker)
+                await stack.enter_async_context(self._make())
             elif not self._app.eager:
                 await run_in_thread(self._open, _noop)
             yield state

@@ -111,7 +111,6 @@ class EmbeddedWorker(Generic[AppT]):
         check_flag("own_loop", own_loop)
         self.app = app
         self._own_loop = own_loop
-        self._serves_requests = False
         self._environment: Environment | None = None
         self._abort = threading.Event()
         self._options = EmbeddedWorkerOptions(
@@ -244,7 +243,6 @@ class EmbeddedWorker(Generic[AppT]):
         self._abort.clear()
         environment = self._environment = self.app.runtime.acquire(borrowed)
         environment.inherit(context)
-        environment.serves_requests |= self._serves_requests
         environment.on_end.append(self._loop_ends)
         try:
             restarter = None if self.app.eager else self._new_restarter(environment)

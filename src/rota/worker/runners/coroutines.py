@@ -1,166 +1,204 @@
-"""Runs coroutine tasks on one event loop, and on additional loops while that one is blocked.
-
-A coroutine that never yields cannot be stopped. A watchdog therefore pings the loops. A blocked loop keeps the jobs that have
-started on it, and all others move to another loop.
-"""
+"""Runs a worker's coroutine jobs on one event loop. A client that jobs share would not work on a second."""
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import threading
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
 
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import SHUTDOWN, Attempt
-from rota.model import Released
+from rota._utils.loops import EventLoop, ThreadLoop
+from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
+from rota.execution.starts import needs_record
+from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.environment import Environment
-from rota.worker.runners.event_loop import Loop, find_blocking_task
+from rota.worker.runners.loop_watchdog import LoopOwner, LoopWatchdog
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")
 
-BLOCKED_AFTER = 5.0
-"""Seconds without a reply to a ping after which a loop counts as blocked."""
-BLOCKED_AFTER_AT_SHUTDOWN = 1.0
-"""The same during shutdown, when jobs have little time left to start on another loop."""
-_PING_INTERVAL = 0.5
-"""Seconds between pings. Each wakes a loop that has jobs; idle loops are not pinged."""
 _CLOSE_TIMEOUT = 2.0
-"""Seconds that the loops have to stop at shutdown. A blocked loop ends with the process."""
+"""Seconds that the loop has to cancel its jobs at shutdown. A blocked loop ends with the process."""
+_LOOP_ENDED = Released("the program ended its event loop")
 
 
 class Coroutines:
-    """The worker's event loops. The first starts with the first coroutine job, and another when all are blocked.
+    """Runs jobs concurrently on the environment's loop, or on one of its own once the program has ended that.
 
-    A watchdog thread detects blocked loops by pinging each loop that has jobs.
+    Public methods are for other threads. Jobs run entirely in the loop's thread.
     """
 
-    def __init__(self, slots: Slots, start_attempts: Callable[[Sequence[Attempt]], None], environment: Environment) -> None:
+    def __init__(self, slots: Slots, environment: Environment, owner: LoopOwner) -> None:
         self._environment = environment
-        self._reported = False
         self._slots = slots
-        self._start_attempts = start_attempts
         self._lock = threading.Lock()
-        self._loops: list[Loop] = []
-        # A loop can be blocked by a job with a slot, a job whose slot was reassigned, or a task that an ended job left.
-        self._max_loops = 2 * slots.capacity + 1
-        self._busy = threading.Event()
-        self._closing = threading.Event()
-        self._watchdog: threading.Thread | None = None
+        self._queued: set[Attempt] = set()
+        self._started: dict[Attempt, asyncio.AbstractEventLoop] = {}
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._closed = threading.Event()
+        self.events: EventLoop = environment.events
+        self.watchdog = LoopWatchdog(self, slots, environment, owner)
 
     def start(self, attempts: Sequence[Attempt]) -> None:
-        """Run these attempts, which have slots, on the first loop that is not blocked."""
-        started = False
-        while not started:
-            loop = self._available_loop()
-            if loop is None:
-                self._release(attempts)
+        """Schedule these attempts, which have slots, with a single wake-up of the loop. A blocked loop releases them."""
+        if (refusal := self.watchdog.refusal) is not None:
+            self._release(attempts, refusal)
+            return
+        try:
+            self.replace_ended_loop()
+            self.events.get()
+            with self._lock:
+                self.watchdog.ensure_thread()
+                self._queued.update(attempts)
+        except (RuntimeError, OSError) as error:
+            log.error("no event loop can be started (%s): the job is released", error)
+            self._release(attempts, Released("there was no event loop for it", SECOND))
+            return
+        self.call_soon(partial(self._launch, attempts))
+        self.watchdog.wake()
+
+    def attempts(self) -> tuple[list[Attempt], list[Attempt]]:
+        """Return the attempts that the loop has taken up, including abandoned ones, and those that it has not."""
+        with self._lock:
+            return list(self._started), list(self._queued)
+
+    def release_queued(self, outcome: Released) -> None:
+        """Release the attempts that the loop has not taken up."""
+        with self._lock:
+            queued, self._queued = self._queued, set()
+        self._release(list(queued), outcome)
+
+    def call_soon(self, call: Callable[[], object]) -> None:
+        if (loop := self.events.loop) is not None:
+            _call_soon(loop, call)
+
+    def replace_ended_loop(self) -> None:
+        """Start a loop if the program has ended the one that it lent."""
+        if not (self._is_borrowed and self._environment.ended):
+            return
+        with self._lock:
+            if not self._is_borrowed:
                 return
-            started = loop.start(attempts)
-        if not self._busy.is_set():  # is_set is far cheaper than set
-            self._busy.set()
+            events = ThreadLoop("rota-loop")
+            events.get()
+            self.events = events
+            queued = list(self._queued)
+        self.call_soon(partial(self._launch, queued))
+        self.watchdog.reset()
+
+    def release_orphans(self) -> None:
+        """Release the jobs of a loop that the program has closed without cancelling them."""
+        with self._lock:
+            orphans = [attempt for attempt, loop in self._started.items() if loop.is_closed()]
+            for attempt in orphans:
+                del self._started[attempt]
+        self._release(orphans, _LOOP_ENDED)
 
     def close(self) -> None:
-        """Cancel running jobs, wait briefly and stop the loops."""
-        self._closing.set()
-        self._busy.set()
-        with self._lock:
-            loops = list(self._loops)
-        for loop in loops:
-            loop.close()
-        end = monotonic() + _CLOSE_TIMEOUT
-        for loop in reversed(loops):
-            loop.join(max(0.1, end - monotonic()))
-        if self._watchdog is not None:
-            self._watchdog.join(max(0.0, end - monotonic()))
+        """Cancel running jobs and wait briefly. Stop the loop unless it is the environment's."""
+        self.watchdog.close()
+        if (loop := self.events.loop) is None:
+            return
+        self.call_soon(self._end)
+        if self.events is not self._environment.events:
+            self.events.close(_CLOSE_TIMEOUT if self._closed.wait(_CLOSE_TIMEOUT) else 0.0)
+        elif loop.is_running() and not self._closed.wait(_CLOSE_TIMEOUT):
+            with self._lock:
+                self._environment.blocked = not self._closed.is_set()
 
-    def _available_loop(self) -> Loop | None:
-        """Return the oldest loop that is not blocked, or a new one. Return `None` if no loop can be created."""
-        with self._lock:
-            for loop in self._loops:
-                if not (loop.blocked or loop.ended):
-                    return loop
-            if len(self._loops) == self._max_loops:
-                log.error("%d event loops are blocked, which is the maximum: the job is released", self._max_loops)
-                return None
-            try:
-                if self._watchdog is None:
-                    watchdog = threading.Thread(target=self._serve, name="rota-loop-watchdog", daemon=True)
-                    watchdog.start()
-                    self._watchdog = watchdog
-                loop = Loop(self._slots, self._start_attempts, self._environment, len(self._loops) + 1)
-            except (RuntimeError, OSError) as error:
-                log.error("no event loop can be started (%s): the job is released", error)
-                return None
-            self._loops.append(loop)
-            return loop
+    @property
+    def _is_borrowed(self) -> bool:
+        return self._environment.borrowed and self.events is self._environment.events
 
-    def _release(self, attempts: Sequence[Attempt]) -> None:
-        """Release jobs for which there is no loop. Their slots pass to waiting jobs, which may be released in turn."""
+    def _release(self, attempts: Sequence[Attempt], outcome: Released) -> None:
+        """Release jobs that cannot run. Their slots pass to waiting jobs, which may be released in turn."""
         left = list(attempts)
         synchronous: list[Attempt] = []
         while left:
-            if self._slots.end(left.pop(), Released("there was no event loop for it", SECOND)):
-                next_attempt = self._slots.next()
-                if next_attempt is not None:
-                    (left if next_attempt.task.on_loop else synchronous).append(next_attempt)
+            if self._slots.end(left.pop(), outcome) and (next_attempt := self._slots.next()) is not None:
+                (left if next_attempt.task.on_loop else synchronous).append(next_attempt)
         if synchronous:
-            self._start_attempts(synchronous)
+            self._slots.start(synchronous)
 
-    def _serve(self) -> None:
-        """Check the loops while they have jobs, and sleep otherwise."""
-        while self._busy.wait() and not self._closing.wait(_PING_INTERVAL):
-            self._busy.clear()  # before the check: a job that arrives later sets it again
-            try:
-                again = self._check_loops()
-            except Exception:
-                log.exception("unexpected error in the event loop watchdog; retrying")
-                again = True
-            if again or self._closing.is_set():  # `close` may have set it just before it was cleared
-                self._busy.set()
+    def _launch(self, attempts: Sequence[Attempt]) -> None:
+        """Create a task for each attempt in a fresh context: this may be called from the context of an ended job."""
+        loop, is_borrowed = asyncio.get_running_loop(), self._is_borrowed
+        if loop is not self.events.loop:  # it has ended, and its successor has these attempts
+            return
+        for attempt in attempts:
+            run = self._run(attempt, loop, is_borrowed)
+            task = loop.create_task(run, context=self._environment.context.copy(), name=attempt.job.task)
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+            if is_borrowed:
+                self._environment.jobs.add(task)
+                task.add_done_callback(self._environment.jobs.discard)
 
-    def _check_loops(self) -> bool:
-        """Ping each loop that has jobs, and return whether there was one."""
-        any_running = False
-        for loop in list(self._loops):
-            attempts = loop.attempts()
-            if loop.blocked or not attempts:
-                continue
-            any_running = True
-            threshold = BLOCKED_AFTER_AT_SHUTDOWN if any(attempt.stop == SHUTDOWN for attempt in attempts) else BLOCKED_AFTER
-            # Count pings, not seconds: no loop is at fault if the whole process was suspended.
-            missed = loop.ping()
-            self._reported = self._reported and missed > 0
-            if missed * _PING_INTERVAL >= threshold or (missed and loop.ended):
-                self._replace(loop, attempts, threshold)
-        return any_running
+    async def _run(self, attempt: Attempt, loop: asyncio.AbstractEventLoop, is_borrowed: bool) -> None:
+        with self._lock:
+            if attempt not in self._queued:  # it was released while the loop was blocked
+                return
+            self._queued.remove(attempt)
+            self._started[attempt] = loop
+        outcome = await self._perform(attempt, loop)
+        if is_borrowed and isinstance(outcome, Failed | Again) and not attempt.interrupted and self._environment.ended:
+            outcome = _LOOP_ENDED
+        kept = self._slots.end(attempt, outcome)
+        with self._lock:
+            self._started.pop(attempt, None)
+        if not kept or (next_attempt := self._slots.next()) is None:
+            return
+        if next_attempt.task.on_loop and not (is_borrowed and self._environment.ended):
+            with self._lock:
+                self._queued.add(next_attempt)
+            loop.call_soon(self._launch, [next_attempt])
+            self.watchdog.wake()
+        else:
+            self._slots.start([next_attempt])
 
-    def _replace(self, loop: Loop, attempts: Sequence[Attempt], threshold: float) -> None:
-        """Mark a loop as blocked, move the jobs that can be moved and log the blocking job."""
-        blocker, trace = find_blocking_task(loop.thread, attempts)
-        who = "something" if blocker is None else f"{blocker.job.task} (job {blocker.job.id})"
-        if loop.keeps_jobs(blocker):
-            if not self._reported:
-                self._reported = True
-                log.error(
-                    "%s has blocked the event loop for %g s; async jobs must wait, because they share clients on that loop. "
-                    "Put blocking or CPU-bound code in a synchronous task. Blocked at:\n%s",
-                    who,
-                    threshold,
-                    trace,
-                )
-            return
-        moved = loop.mark_blocked(blocker)
-        if moved is None:
-            return
-        self._start_attempts(moved)
-        if loop.ended:
-            return
-        log.error(
-            "%s has blocked the event loop for %g s; %d jobs move to another loop, and those already started must wait. "
-            "Put blocking or CPU-bound code in a synchronous task. Blocked at:\n%s",
-            who,
-            threshold,
-            len(moved),
-            trace,
-        )
+    async def _perform(self, attempt: Attempt, loop: asyncio.AbstractEventLoop) -> Outcome:
+        # Set this before checking whether the job should stop, so that a later stop request can cancel it.
+        task = asyncio.current_task()
+        assert task is not None
+        attempt.on_interrupt(partial(_call_soon, loop, task.cancel))
+        try:
+            self._slots.check_lease(attempt)
+            if not (attempt.task.batching or needs_record(attempt)) or (outcome := await self._recorded(attempt)) is None:
+                self._slots.start_timer(attempt)
+                outcome = await aperform(attempt)
+        except Exception as error:  # noqa: BLE001  # an escaping error would leak the slot and the job
+            outcome = failed_to_run(attempt, error)
+        attempt.on_interrupt(None)
+        return outcome
+
+    async def _recorded(self, attempt: Attempt) -> Outcome | None:
+        """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
+        since = monotonic()
+        try:
+            refusal = await asyncio.wrap_future(self._slots.starts.submit(attempt))
+        except asyncio.CancelledError:
+            attempt.request_stop(SHUTDOWN)  # without an earlier request, the loop is closing
+            return None
+        if refusal is None:
+            self._slots.check_recorded(attempt, since)
+        return refusal
+
+    def _end(self) -> None:
+        loop = asyncio.get_running_loop()
+        tasks = [task for task in list(self._tasks) if task.get_loop() is loop]
+        for task in tasks:
+            task.cancel()
+        loop.call_later(0.1 if tasks else 0, self._ended)
+
+    def _ended(self) -> None:
+        with self._lock:
+            self._closed.set()
+            self._environment.blocked = False
+
+
+def _call_soon(loop: asyncio.AbstractEventLoop, call: Callable[[], object]) -> None:
+    with suppress(RuntimeError):  # the program has closed its loop, which the watchdog notices
+        loop.call_soon_threadsafe(call)
