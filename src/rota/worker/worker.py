@@ -523,5 +523,7 @@ class Worker(Generic[AppT]):
 
 def _needs_loop(task: Task[..., Any, Any]) -> bool:
     """Return whether the task, or a hook that runs with it, is a coroutine in the worker's process."""
-    hooks = [] if task.isolated else [hook.function for hook in task.hooks.before_hooks(task.name)]
+    hooks = (
+        [] if task.isolated else [inspect.unwrap(hook.context or hook.function) for hook in task.hooks.before_hooks(task.name)]
+    )
     return task.on_loop or any(inspect.iscoroutinefunction(each) or inspect.isasyncgenfunction(each) for each in hooks)
