@@ -150,7 +150,7 @@ FEWER_CASES = {
 
 MAIN_SQLALCHEMY = ("SQLAlchemy Session, sqlite3", "SQLAlchemy Connection, psycopg", "SQLAlchemy AsyncSession, asyncpg")
 """Without `--full`, the other ways of using SQLAlchemy run only in `DRIVER_TESTS`."""
-DRIVER_TESTS = ("stores/transactions/test_connections.py", "stores/transactions/test_drivers.py")
+DRIVER_TESTS = tuple(f"stores/transactions/test_{name}.py" for name in ("connections", "discarded", "drivers"))
 
 STORE_TESTS = ("released/", "stores/")
 """The store is their subject: they are marked `all_stores(quick=True)`."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import re
 import sys
 import unittest
@@ -252,3 +253,74 @@ class Receipts(unittest.TestCase):
         [(_, told)] = result.failures
         assert "nothing was enqueued at all" in told
         assert "asserting.py" not in told
+
+
+DATABASE = """
+import pytest, sqlite3, unittest
+from sqlalchemy import create_engine
+from sqlalchemy.orm import sessionmaker
+from rota.testing import assert_enqueued
+from tasks import send_receipt
+
+Session = sessionmaker()
+
+@pytest.fixture
+def rota_url(tmp_path):
+    return f"sqlite:///{tmp_path}/shop.db"
+
+@pytest.fixture
+def db(rota_app, rota_url):
+    engine = create_engine(rota_url)
+    with engine.connect() as connection:
+        connection.exec_driver_sql("begin")
+        Session.configure(bind=connection, join_transaction_mode="create_savepoint")
+        with Session() as session:
+            yield session
+    engine.dispose()
+"""
+
+
+def test_a_discarded_job_fails_its_test_but_the_teardown_does_not(project: pytest.Pytester) -> None:
+    tests = """
+def test_left_to_the_fixture(db):
+    send_receipt.using(connection=db).enqueue(1)
+    assert_enqueued(send_receipt, 1)
+
+def test_forgotten(db):
+    with Session() as session:
+        session.commit()
+        send_receipt.using(connection=session).enqueue(1)
+        assert_enqueued(send_receipt, 1)
+
+def test_committed(db):
+    with Session.begin() as session:
+        send_receipt.using(connection=session).enqueue(1)
+    assert_enqueued(send_receipt, 1)
+
+@pytest.mark.usefixtures("db")
+class TestCase(unittest.TestCase):
+    def test_left_to_tear_down(self):
+        self.session = Session()
+        send_receipt.using(connection=self.session).enqueue(1)
+
+    def tearDown(self):
+        self.session.close()
+"""
+    result = run(project, DATABASE + tests)
+    result.assert_outcomes(passed=3, failed=1)
+    result.stdout.fnmatch_lines(["*_ test_forgotten _*", "job * (tasks.send_receipt), enqueued at *test_shop.py:*discarded*"])
+
+
+@pytest.mark.parametrize("connection", ["sqlite3.connect(rota_url[10:])", "Session(bind=engine)"])
+def test_a_connection_that_is_left_open_fails_its_test(project: pytest.Pytester, connection: str) -> None:
+    tests = f"""
+@pytest.mark.filterwarnings("ignore")
+def test_abandoned(rota_app, rota_url, request):
+    engine = create_engine(rota_url)
+    request.addfinalizer(engine.dispose)
+    send_receipt.using(connection={connection}).enqueue(1)
+"""
+    result = run(project, DATABASE + tests)
+    gc.collect()  # the connection has returned to a disposed pool
+    assert result.ret == pytest.ExitCode.TESTS_FAILED
+    result.stdout.fnmatch_lines(["job * was discarded*"])

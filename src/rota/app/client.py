@@ -38,7 +38,7 @@ from rota.tasks.current_job import running_job
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks import AnyHook, When, checked_hook
-from rota.tasks.job import Job, not_found, result_of
+from rota.tasks.job import Job, in_transaction, not_found, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import Entry, warn_of_oversized_step
@@ -51,6 +51,7 @@ if TYPE_CHECKING:
     from rota.execution import eager_workflows as workflows
     from rota.stores.sql import transactional
     from rota.stores.transactions import enqueue as on_connection
+    from rota.stores.transactions.uncommitted import Observer
 else:
     admin = LazyModule("rota.admin")
     messages = LazyModule("rota.app.messages")
@@ -72,6 +73,9 @@ class Client:
 
     Implements `rota.tasks.enqueuer.Enqueuer` and `rota.tasks.job.JobClient`.
     """
+
+    test_transactions: Observer | None = None
+    """Set by `rota.testing.fresh_store`."""
 
     def __init__(self, app: App) -> None:
         self.app = app
@@ -141,10 +145,10 @@ class Client:
             return self._enqueue_eagerly(jobs)
         self._check_not_inserting()
         if isinstance(jobs, list):  # otherwise it is the caller's generator
-            return self._handles(self._insert(jobs, connection))
+            return self._handles(self._insert(jobs, connection), connection)
         self._inserting.active = True
         try:
-            return self._handles(self._insert(_guard_iterator(jobs), connection))
+            return self._handles(self._insert(_guard_iterator(jobs), connection), connection)
         except _IteratorError as raised:
             error = raised.error
         finally:
@@ -273,7 +277,18 @@ class Client:
         known = [id for id in ids if is_id(id)]
         if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
             raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
-        return self.app.store.get(known) if known else []
+        if (test := self.test_transactions) is None:
+            return self.app.store.get(known) if known else []
+        test.join_for(known)
+        found = self.app.store.get(known) if known else []
+        for row in found:
+            if committed and not row.state.final and test.has(row.id):
+                raise JobNotFound(f"job {row.id} is not committed yet, so no worker can see it: run it with drain()")
+        return found
+
+    def _join_test(self, ids: Sequence[str]) -> None:
+        if self.test_transactions is not None:
+            self.test_transactions.join_for(ids)
 
     def logs_of(self, id: str) -> list[LogRow]:
         return admin.calls.job_logs(self.app.store, id)
@@ -292,6 +307,7 @@ class Client:
         only: Sequence[State] = (),
     ) -> list[Changed]:
         self._check_can_change()
+        self._join_test(ids)
         changed = admin.jobs.change(
             self.app.store,
             move,
@@ -321,6 +337,7 @@ class Client:
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
         self._check_can_change()
+        self._join_test(ids)
         return admin.jobs.edit(self.app.store, wanted, ids, self.app.now())
 
     def read_result(self, task: str, text: str) -> Any:
@@ -368,19 +385,23 @@ class Client:
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         check_may_write("sends a signal")
         self._check_not_inserting()
+        self._join_test([id])
         return signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         check_may_write("sends a signal")
+        self._join_test([id])
         return await signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
         check_may_write("posts a message")
         self._check_not_inserting()
+        self._join_test([job])
         return messages.Post(self, job, name, value, id, self.joined_connection(connection)).send()
 
     async def apost(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
         check_may_write("posts a message")
+        self._join_test([job])
         return await messages.Post(self, job, name, value, id, self.joined_connection(connection)).asend()
 
     def waiting(self, id: str) -> Waiting | None:
@@ -419,10 +440,11 @@ class Client:
             raise not_found(id)
         return admin.explain.explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
 
-    def _handles(self, inserted: list[Inserted]) -> list[Job[Any]]:
+    def _handles(self, inserted: list[Inserted], connection: object) -> list[Job[Any]]:
         if running_job() is not None:
             self._warn_of_own_key(inserted)
-        return [Job(self, each.id, None, each.existed) for each in inserted]
+        jobs: list[Job[Any]] = [Job(self, each.id, None, each.existed) for each in inserted]
+        return jobs if connection is None else in_transaction(jobs)
 
     def _warn_of_own_key(self, inserted: list[Inserted]) -> None:
         """A job that enqueues its successor under its own key gets itself back. Some rely on that to stop a loop."""
@@ -439,7 +461,9 @@ class Client:
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is not None:
-            return on_connection.insert(connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now)
+            return on_connection.insert(
+                connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now, self.test_transactions
+            )
         store = self.app.store
         if State.SUCCEEDED not in self.app.settings.kept:
             jobs = parents_together(jobs)
@@ -458,15 +482,17 @@ class Client:
             async_adapter(connection, "enqueue")
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         try:
-            inserted = await on_connection.ainsert(connection, _guard_iterator(jobs), self._aopen_store, self.app.now)
-            return self._handles(inserted)
+            inserted = await on_connection.ainsert(
+                connection, _guard_iterator(jobs), self._aopen_store, self.app.now, self.test_transactions
+            )
+            return self._handles(inserted, connection)
         except _IteratorError as raised:
             error = raised.error
         raise error
 
     async def _aopen_store(self) -> Store:
         return (
-            lazy_store.open()
+            lazy_store.open_for_transaction()
             if (lazy_store := self.app.lazy_store).is_open
             else await self.in_thread(lazy_store.open_for_transaction)
         )

@@ -83,7 +83,9 @@ class Job(Generic[R_co]):
     `await job.arefresh()` first, so that reading an attribute does not block the event loop.
     """
 
-    __slots__ = ("_client", "_row", "_task", "existed", "id")
+    __slots__ = ("_client", "_in_transaction", "_row", "_task", "existed", "id")
+    _in_transaction: bool
+    """Set only on the handles of a transactional enqueue, so that the others pay nothing."""
 
     def __init__(self, host: JobClient, id: str, row: JobRow | None = None, existed: bool = False) -> None:
         self._client = host
@@ -208,9 +210,17 @@ class Job(Generic[R_co]):
     def _reload(self, *, committed: bool) -> Self:
         rows = self._client.rows([self.id], committed=committed)
         if not rows:
-            raise not_found(self.id)
+            raise self._not_found()
         self._row = rows[0]
         return self
+
+    def _not_found(self) -> JobNotFound:
+        if not getattr(self, "_in_transaction", False):
+            return not_found(self.id)
+        return JobNotFound(
+            f"job {self.id} is not committed yet: use it after the commit. If its transaction has ended, the job was rolled "
+            "back, deleted, or is past retention"
+        )
 
     async def arefresh(self) -> Self:
         return await self._client.in_thread(self.refresh)
@@ -580,7 +590,7 @@ class Job(Generic[R_co]):
     def _after_change(self, changed: Changed) -> Changed:
         self._row = None  # the snapshot is stale
         if changed.before is None:
-            raise not_found(self.id)
+            raise self._not_found()
         return changed
 
     def _poll_intervals(self, timeout: float | timedelta | str | None) -> Iterator[tuple[float, bool]]:
@@ -624,9 +634,17 @@ def of_task(task: str, jobs: list[Job[Any]]) -> list[Job[Any]]:
     return jobs
 
 
+def in_transaction(jobs: list[Job[Any]]) -> list[Job[Any]]:
+    """Mark new handles whose jobs exist for others only once the caller commits."""
+    for job in jobs:
+        job._in_transaction = not job.existed
+    return jobs
+
+
 def adopt(handle: Job[Any], stored: Job[Any]) -> None:
     """Point a handle that was returned before its insert at the job that the insert returned."""
     handle._client, handle._row, handle.id, handle.existed = stored._client, stored._row, stored.id, stored.existed
+    handle._in_transaction = getattr(stored, "_in_transaction", False)
 
 
 def not_found(id: object) -> JobNotFound:

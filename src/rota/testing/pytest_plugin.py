@@ -7,17 +7,20 @@ from collections.abc import Iterator
 from functools import partial
 from importlib import import_module
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import pytest
 
 if TYPE_CHECKING:  # imported only by tests that use a fixture
     from rota.app import Rota
     from rota.testing import Clock
+    from rota.testing.transactions import StoreUnderTest
 
 INI = "rota_app"
 running = False
 """Whether pytest is running in this process. `rota.django` then keeps jobs out of the real store."""
+_STORE = "_rota_store"
+"""The attribute of a test item that has the store of `rota_app`."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -38,6 +41,47 @@ def _set_running(value: bool) -> None:
 def pytest_runtest_logstart() -> None:
     if (sandbox := sys.modules.get("rota.django.sandbox")) is not None:
         sandbox.reset()
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    case: Any = getattr(item, "instance", None)
+    if hasattr(case, "doCleanups"):  # unittest tears a test down within pytest's call phase
+        tear_down = case.tearDown
+
+        def tear_down_quietly() -> None:
+            _set_tearing_down(True)
+            tear_down()
+
+        case.tearDown = tear_down_quietly
+
+
+@pytest.hookimpl(trylast=True)  # after the test has passed
+def pytest_runtest_call(item: pytest.Item) -> None:
+    _fail_for_discards(vars(item).get(_STORE))
+
+
+def pytest_runtest_logreport(report: pytest.TestReport) -> None:
+    _set_tearing_down(report.when == "call" or (report.when == "setup" and not report.passed))
+
+
+@pytest.hookimpl(trylast=True)  # after the fixtures have closed their connections
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    _set_tearing_down(False)
+    if (store := vars(item).pop(_STORE, None)) is not None:
+        store.find_abandoned()
+        _fail_for_discards(store)
+
+
+def _set_tearing_down(value: bool) -> None:
+    if (uncommitted := sys.modules.get("rota.stores.transactions.uncommitted")) is not None:
+        uncommitted.tearing_down = value  # type: ignore[attr-defined]
+
+
+def _fail_for_discards(store: StoreUnderTest | None) -> None:
+    if store is not None and store.discards:
+        messages, store.discards = store.discards, []
+        _fail("\n".join(messages))
 
 
 @pytest.fixture
@@ -68,11 +112,15 @@ def rota_under_test(pytestconfig: pytest.Config) -> Rota:
 
 
 @pytest.fixture
-def rota_app(rota_under_test: Rota, rota_url: str, rota_clock: Clock) -> Iterator[Rota]:
-    """Your app, switched to an empty store and to `rota_clock` for the duration of the test."""
+def rota_app(rota_under_test: Rota, rota_url: str, rota_clock: Clock, request: pytest.FixtureRequest) -> Iterator[Rota]:
+    """Your app, switched to an empty store and to `rota_clock` for the duration of the test.
+
+    The test fails if a transaction that has jobs ends with no commit, no rollback and no exception.
+    """
     from rota.testing import fresh_store
 
     with fresh_store(rota_under_test, rota_url, clock=rota_clock) as app:
+        setattr(request.node, _STORE, app.lazy_store)
         yield app
 
 

@@ -14,13 +14,14 @@ from rota.app import Rota
 from rota.app.client import Client
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError
+from rota.execution.host import Host
 from rota.execution.inline import LEASE
 from rota.execution.limit_changes import requeue_held
 from rota.model import FINAL, Filter, LimitRow, ScheduleRecords, State, Transition, WorkerRow
 from rota.rules.settings import Settings
 from rota.stores import Store, open_store
 from rota.stores.fallback import extended, implements
-from rota.stores.lazy import LazyStore
+from rota.testing.transactions import StoreUnderTest, TransactionHost
 
 _BATCH_SIZE = 500
 """Jobs deleted per call."""
@@ -36,8 +37,8 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
     own store options are ignored. The app uses `clock` if given, otherwise the store's clock.
 
     Inside the block, eager mode is off and finished jobs are kept even if the app normally deletes them. Jobs also survive
-    closing the app, as a lifespan does. Tasks and hooks declared in the block remain afterwards. Raises `ConfigError` if the
-    store already has jobs or lasting keys.
+    closing the app, as a lifespan does. Tasks and hooks declared in the block remain afterwards. Assertions, `drain` and job
+    handles work inside an open transaction that has jobs. Raises `ConfigError` if the store already has jobs or lasting keys.
 
     >>> app = Rota("postgresql://production/shop")
     >>> with fresh_store(app):
@@ -52,13 +53,16 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
     if clock is not None and not callable(clock):
         raise ConfigError(f"clock={brief(clock)}: pass a rota.testing.Clock, or a function that returns an aware datetime")
     store = open_store(url, **options)
-    overrides = {
+    under_test = StoreUnderTest(url, options, store.twin)
+    overrides: dict[str, object] = {
         "clock": clock,
         "eager": False,
         "_under_test": True,
         "settings": _keep_all_jobs(app.settings),
-        "lazy_store": LazyStore(url, options, store.twin),
+        "lazy_store": under_test,
     }
+    if type(app._host) in (Host, TransactionHost):  # Django's has its own way to run jobs in a test's transaction
+        overrides["_host"] = TransactionHost(under_test)
     originals = {name: vars(app).get(name, _ABSENT) for name in overrides}
     try:
         store.open()
@@ -68,13 +72,14 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
                 "such as memory:// or a file in a new directory (tmp_path in pytest), or empty it with rota.testing.emptied"
             )
         _set(app, overrides)
-        _clear_declarations(app)
+        _reset_client(app)
         try:
             yield app
         finally:
+            under_test.release()
             app.close()
             _set(app, originals)
-            _clear_declarations(app)
+            _reset_client(app)
     finally:
         store.close()
 
@@ -156,7 +161,8 @@ def _keep_all_jobs(settings: Settings) -> Settings:
     return replace(settings, ages={state: age for state, age in settings.ages.items() if age}, kept=FINAL, keeps_all=True)
 
 
-def _clear_declarations(app: Rota) -> None:
-    """Clear the client's cache of task declarations, which is only valid for one store."""
+def _reset_client(app: Rota) -> None:
+    """Update what the client knows of the store: its cache of task declarations, and a test's transactions."""
     assert isinstance(app._client, Client)
     app._client._defaults.clear()
+    app._client.test_transactions = app.lazy_store if isinstance(app.lazy_store, StoreUnderTest) else None

@@ -133,7 +133,7 @@ class SqliteDatabase:
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         self.open()
-        return self._engine.write(lambda cursor: [_run(cursor, query, params) for query, params in calls], durable)
+        return self._engine.write(lambda cursor: [run_call(cursor, query, params) for query, params in calls], durable)
 
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         self.open()
@@ -145,7 +145,7 @@ class SqliteDatabase:
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
         def run_all(cursor: Cursor) -> T:
             def send(calls: Sequence[Call]) -> list[list[Row]]:
-                return [_run(cursor, query, params) for query, params in calls]
+                return [run_call(cursor, query, params) for query, params in calls]
 
             return func(send, send)
 
@@ -238,7 +238,8 @@ class SqliteDatabase:
         return StoreHealth.named(machine_now(), self._warnings | warnings, facts | {"tables": tables})
 
 
-def _run(cursor: Cursor, query: str, params: Params) -> list[Row]:
+def run_call(cursor: Cursor, query: str, params: Params) -> list[Row]:
+    """Run a named query, including those that take several on SQLite."""
     if query == "hand_over":
         return run_handover(cursor.run, without_paused(cursor, params))
     return first_queued(cursor, query, params) if query in FIRST_QUEUED else cursor.run(query, params)

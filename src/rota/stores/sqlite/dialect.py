@@ -18,7 +18,7 @@ from rota.stores.sqlite.files import FileId, deleted_but_open, file_id, open_und
 from rota.stores.sqlite.queries import bind, query_statements
 
 _PARAMETER = re.compile(r":([a-z_]+)")
-_RETURNS_ROWS = re.compile(r"\A(?:select|pragma)\b|^returning\b", re.MULTILINE)
+_RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
 
 
 class SqliteDialect:

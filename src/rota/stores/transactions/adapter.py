@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from enum import Enum, auto
-from typing import Any, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
 from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps
+
+if TYPE_CHECKING:  # loaded by the first enqueue on a connection
+    from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
 
@@ -56,6 +59,10 @@ class ConnectionAdapter(Protocol):
         """
         ...
 
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        """Return the record of the transaction that `run` has just written in, or `None` if none is open or can be followed."""
+        ...
+
 
 class AsyncConnectionAdapter(Protocol):
     """The async variant of `ConnectionAdapter`."""
@@ -71,6 +78,8 @@ class AsyncConnectionAdapter(Protocol):
     async def acheck(self, dialect: Dialect) -> None: ...
 
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T: ...
+
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None: ...
 
 
 def execute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:

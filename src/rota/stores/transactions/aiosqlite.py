@@ -12,7 +12,9 @@ import aiosqlite
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps
+from rota.stores.transactions.closing import AsyncClosing, follow
 from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement
+from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
 
@@ -37,6 +39,9 @@ class AiosqliteConnection:
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        return follow(self.native, _Closing, lambda connection: connection.in_transaction)
+
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
             async with self.native.cursor() as cursor:
@@ -48,6 +53,10 @@ class AiosqliteConnection:
             return await aexecute_steps(steps, dialect, execute)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
+
+
+class _Closing(AsyncClosing):
+    _rota_adapter = AiosqliteConnection
 
 
 @asynccontextmanager

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from typing import Any, TypeVar
+from weakref import ref
 
 import asyncpg
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps, cache_key, if_needed
+from rota.stores.transactions.uncommitted import Uncommitted, open_transactions
 
 T = TypeVar("T")
 
@@ -40,6 +42,13 @@ class AsyncpgConnection:
                 return await self._execute(steps, dialect)
         except _ERRORS as error:
             raise dialect.meaning(error) from error
+
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        """Only for tests to join: asyncpg commits each statement, and its `transaction()` block commits or rolls back."""
+        if not (in_test and self.native.is_in_transaction()):
+            return None
+        connection = getattr(self.native, "_con", None) or self.native
+        return open_transactions.setdefault(connection, Uncommitted(ref(connection), lambda each: each.is_in_transaction()))
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:

@@ -90,6 +90,9 @@ class DjangoConnection:
         except Error as error:
             raise dialect.meaning(error) from error
 
+    def follow(self, *, in_test: bool) -> None:
+        """An atomic block always commits or rolls back."""
+
     def after_commit(self, call: Callable[[], object]) -> None:
         """Run `call` after the caller's transaction commits, and never if it rolls back."""
         transaction.on_commit(call, using=self.native.alias)

@@ -7,6 +7,7 @@ import threading
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
+from itertools import repeat
 from typing import Any
 
 from rota._utils.clock import Micros
@@ -30,6 +31,7 @@ from rota.stores.transactions import (
     sync_adapter,
 )
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.stores.transactions.uncommitted import Observer, Uncommitted
 
 log = logging.getLogger("rota")
 _MAX_LOGGED_JOBS = 20
@@ -38,7 +40,11 @@ _GATE_TIMEOUT = 1.0
 
 
 def insert(
-    connection: object, jobs: Iterable[NewJob], store: Callable[[], Store], now: Callable[[], Micros | None]
+    connection: object,
+    jobs: Iterable[NewJob],
+    store: Callable[[], Store],
+    now: Callable[[], Micros | None],
+    observer: Observer | None = None,
 ) -> list[Inserted]:
     """Insert jobs in the caller's transaction, all or none. `store` is called only after the connection is validated.
 
@@ -51,7 +57,7 @@ def insert(
     if first is not None:
         check_options(opened, first)
     try:
-        return insert_through(opened, adapter, first, jobs, now)
+        return insert_through(opened, adapter, first, jobs, now, observer)
     except (WrongDatabase, NotSupported):
         after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
         if after_commit is None:
@@ -62,12 +68,19 @@ def insert(
 
 
 def insert_through(
-    store: Store, adapter: ConnectionAdapter, first: NewJob | None, jobs: Iterable[NewJob], now: Callable[[], Micros | None]
+    store: Store,
+    adapter: ConnectionAdapter,
+    first: NewJob | None,
+    jobs: Iterable[NewJob],
+    now: Callable[[], Micros | None],
+    observer: Observer | None = None,
 ) -> list[Inserted]:
     """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
     with connection_lock(adapter.native):
         gate = raise_before(store, adapter, _gate_for(first, jobs))
-        return run_steps(store, adapter, insert_steps(jobs, now(), raised=gate))
+        inserted = run_steps(store, adapter, insert_steps(jobs, now(), raised=gate))
+        _remember(adapter.follow(in_test=observer is not None), store, first, jobs, inserted, observer)
+        return inserted
 
 
 class DeferredInsert:
@@ -106,7 +119,11 @@ class DeferredInsert:
 
 
 async def ainsert(
-    connection: object, jobs: Iterable[NewJob], store: Callable[[], Awaitable[Store]], now: Callable[[], Micros | None]
+    connection: object,
+    jobs: Iterable[NewJob],
+    store: Callable[[], Awaitable[Store]],
+    now: Callable[[], Micros | None],
+    observer: Observer | None = None,
 ) -> list[Inserted]:
     adapter = async_adapter(connection, _method_name(jobs))
     opened = await store()
@@ -115,7 +132,28 @@ async def ainsert(
         check_options(opened, first)
     async with aconnection_lock(adapter.native):
         gate = await araise_before(opened, adapter, _gate_for(first, jobs))
-        return await arun_steps(opened, adapter, insert_steps(jobs, now(), raised=gate))
+        inserted = await arun_steps(opened, adapter, insert_steps(jobs, now(), raised=gate))
+        _remember(await adapter.afollow(in_test=observer is not None), opened, first, jobs, inserted, observer)
+        return inserted
+
+
+def _remember(
+    transaction: Uncommitted | None,
+    store: Store,
+    first: NewJob | None,
+    jobs: Iterable[NewJob],
+    inserted: list[Inserted],
+    observer: Observer | None,
+) -> None:
+    """Add the new jobs to the transaction's record. A list may have jobs of several tasks, and an iterator has one task's."""
+    if transaction is None or first is None:
+        return
+    by_task: dict[str, list[str]] = {}
+    for job, result in zip(jobs if isinstance(jobs, list) else repeat(first), inserted, strict=False):
+        if not result.existed:
+            by_task.setdefault(job.task, []).append(result.id)
+    for task, ids in by_task.items():
+        transaction.add(task, ids, extended(store).dialect(), observer)
 
 
 def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:

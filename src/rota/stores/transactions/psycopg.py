@@ -11,6 +11,8 @@ from psycopg.rows import tuple_row
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.closing import AsyncClosing, Closing, follow
+from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
 
@@ -38,6 +40,9 @@ class PsycopgConnection:
                 return self._execute(steps, dialect)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
+
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        return follow(self.native, _Closing, _is_between_statements)
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
@@ -79,6 +84,9 @@ class AsyncPsycopgConnection:
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        return follow(self.native, _AsyncClosing, _is_between_statements)
+
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
             async with psycopg.AsyncRawCursor(self.native, row_factory=tuple_row) as cursor:
@@ -92,6 +100,19 @@ class AsyncPsycopgConnection:
                 return await aexecute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
+
+
+class _Closing(Closing):
+    _rota_adapter = PsycopgConnection
+
+
+class _AsyncClosing(AsyncClosing):
+    _rota_adapter = AsyncPsycopgConnection
+
+
+def _is_between_statements(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:
+    """Return whether a transaction is open and runs no statement, which another thread may be closing it to interrupt."""
+    return connection.info.transaction_status in (TransactionStatus.INTRANS, TransactionStatus.INERROR)
 
 
 def _activity(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> Activity:

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Awaitable, Coroutine, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
+from weakref import finalize, ref
 
 from sqlalchemy import text
+from sqlalchemy.engine import NestedTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details
 from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
+from rota.stores.transactions.uncommitted import Uncommitted, forget, is_excused, observe, open_transactions, original, report
 
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
     from sqlalchemy.engine import Connection
@@ -25,6 +29,8 @@ _NO_ACTIVE_TRANSACTION = "25P01"
 """The SQLSTATE that Postgres returns for a savepoint outside a transaction."""
 _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
+_unexcused_close: ContextVar[bool] = ContextVar("rota_unexcused_close", default=False)
+"""Whether an async session or connection is closing with no exception. Its own task and greenlet cannot see the caller's."""
 
 
 class SqlalchemyConnection:
@@ -56,6 +62,17 @@ class SqlalchemyConnection:
                 return self._execute(steps, dialect)
         except DBAPIError as error:
             raise dialect.meaning(error) from error
+
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        connection = self.native
+        if self.activity() is Activity.NONE:
+            return None
+        if (transaction := open_transactions.get(connection)) is None:
+            transaction = open_transactions[connection] = Uncommitted(ref(connection), _driver_in_transaction)
+            finalize(root := connection.get_transaction(), transaction.abandon)
+            observe(root, _Ending)
+        transaction.savepoint = _observed_savepoint(connection)
+        return transaction
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
@@ -92,6 +109,9 @@ class SqlalchemySession:
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
         return SqlalchemyConnection(self.native.connection()).run(steps, dialect)
 
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        return SqlalchemyConnection(self.native.connection()).follow(in_test=in_test)
+
 
 def scoped(session: scoped_session[Any]) -> SqlalchemySession:
     """Return the adapter for the session of the current scope, such as the current thread."""
@@ -117,6 +137,10 @@ class AsyncSqlalchemyConnection:
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
         return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).run(steps, dialect))
 
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        observe(self.native, _AsyncClosing)
+        return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).follow(in_test=in_test))
+
 
 class AsyncSqlalchemySession:
     name = "an async SQLAlchemy session"
@@ -137,10 +161,86 @@ class AsyncSqlalchemySession:
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
         return await self.native.run_sync(lambda session: SqlalchemySession(session).run(steps, dialect))
 
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        observe(self.native, _AsyncClosing)
+        return await self.native.run_sync(lambda session: SqlalchemySession(session).follow(in_test=in_test))
+
 
 def async_scoped(session: async_scoped_session[Any]) -> AsyncSqlalchemySession:
     """The async variant of `scoped`."""
     return AsyncSqlalchemySession(session())
+
+
+class _Ending:
+    """Overrides for a connection's transaction or savepoint, through which sessions end theirs too."""
+
+    connection: Connection
+    is_active: bool
+
+    def commit(self) -> None:
+        if not self._is_savepoint():
+            self._drop()
+        original(self).commit()
+        if (transaction := open_transactions.get(self.connection)) is not None:
+            outer = _observed_savepoint(self.connection)
+            for call in transaction.calls:
+                if call.savepoint == id(self):
+                    call.savepoint = outer
+
+    def rollback(self) -> None:
+        self._drop()
+        original(self).rollback()
+
+    def close(self) -> None:
+        self._drop(accident=_unexcused_close.get() if self.connection.dialect.is_async else not is_excused())
+        original(self).close()
+
+    def _is_savepoint(self) -> bool:
+        return isinstance(self, NestedTransaction)
+
+    def _drop(self, *, accident: bool = False) -> None:
+        """Forget the jobs of this transaction or savepoint."""
+        if not self.is_active or (transaction := open_transactions.get(self.connection)) is None:
+            return
+        own = [call for call in transaction.calls if not self._is_savepoint() or call.savepoint == id(self)]
+        if accident and own and transaction.is_open():
+            report(own)
+        if not self._is_savepoint():
+            forget(self.connection)
+            return
+        for call in own:
+            transaction.calls.remove(call)
+
+
+class _AsyncClosing:
+    def close(self) -> Coroutine[Any, Any, None]:
+        """No coroutine function: `async with` calls it in the caller's task, and awaits the result in another."""
+        return _closed(original(self).close(), unexcused=not is_excused())
+
+
+async def _closed(closing: Awaitable[None], *, unexcused: bool) -> None:
+    token = _unexcused_close.set(unexcused)
+    try:
+        await closing
+    finally:
+        _unexcused_close.reset(token)
+
+
+def _observed_savepoint(connection: Connection) -> int | None:
+    if (savepoint := connection.get_nested_transaction()) is None:
+        return None
+    observe(savepoint, _Ending)
+    return id(savepoint)
+
+
+def _driver_in_transaction(connection: Connection) -> bool:
+    """Return false also if plain SQL or the driver has ended the transaction without SQLAlchemy's knowledge."""
+    if connection.closed or connection.invalidated or not connection.in_transaction():
+        return False
+    raw: Any = connection.connection.driver_connection
+    if connection.dialect.name == "sqlite":
+        return bool(raw.in_transaction)
+    return _reports_idle(raw) is not True
 
 
 def _bound_system(session: Session) -> str:
@@ -191,11 +291,8 @@ def _idle(connection: Connection, raw: object) -> bool:
 
     asyncpg, psycopg and psycopg2 report this. Other drivers are probed with a savepoint, which fails outside a transaction.
     """
-    if hasattr(raw, "is_in_transaction"):
-        return not raw.is_in_transaction()
-    status = getattr(getattr(raw, "info", None), "transaction_status", None)
-    if status is not None:
-        return int(status) == 0
+    if (idle := _reports_idle(raw)) is not None:
+        return idle
     try:
         connection.exec_driver_sql("savepoint rota_idle")
     except DBAPIError as error:
@@ -204,3 +301,10 @@ def _idle(connection: Connection, raw: object) -> bool:
         return True
     connection.exec_driver_sql("release savepoint rota_idle")
     return False
+
+
+def _reports_idle(raw: object) -> bool | None:
+    if hasattr(raw, "is_in_transaction"):
+        return not raw.is_in_transaction()
+    status = getattr(getattr(raw, "info", None), "transaction_status", None)
+    return None if status is None else int(status) == 0

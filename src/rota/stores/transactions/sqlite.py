@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+import re
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Protocol, TypeVar
+from weakref import finalize
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, execute_steps
+from rota.stores.transactions.uncommitted import Uncommitted, is_excused
 
 T = TypeVar("T")
+
+_ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|rollback)\b", re.IGNORECASE | re.DOTALL).match
+"""Matches a statement that ends a transaction or, with its group, a savepoint."""
 
 
 class SqliteConnection:
@@ -33,6 +39,12 @@ class SqliteConnection:
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        """Only in tests, because sqlite3 shows a rollback to nothing but its one trace callback, which may be in use."""
+        if not (in_test and self.native.in_transaction):
+            return None
+        return (_traces.get(id(self.native)) or _Trace(self.native)).follow(self.native)
+
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
             cursor = self.native.cursor()
@@ -47,6 +59,42 @@ class SqliteConnection:
             return execute_steps(steps, dialect, execute)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
+
+
+class _Trace:
+    """Follows a connection's transactions as its trace callback, until it is closed or collected."""
+
+    def __init__(self, connection: sqlite3.Connection) -> None:
+        self._transaction: Uncommitted | None = None
+
+        def marker() -> None:
+            """A SQL function that nothing calls. SQLite frees it when the connection closes."""
+
+        connection.create_function("rota_marker", 0, marker)
+        finalize(marker, self._closed, id(connection)).atexit = False
+        _traces[id(connection)] = self
+
+    def follow(self, connection: sqlite3.Connection) -> Uncommitted:
+        connection.set_trace_callback(self._executed)
+        if self._transaction is None or self._transaction.ended:
+            self._transaction = Uncommitted(lambda: connection, lambda each: each.in_transaction)
+        self._transaction.connection = lambda: connection  # it has no weak references, so each test's end drops this one
+        return self._transaction
+
+    def _executed(self, statement: str) -> None:
+        if self._transaction is not None and (found := _ending(statement)) and not statement.endswith(" rota_mark"):
+            if found[1]:  # it may have committed or discarded any of the jobs
+                self._transaction.calls.clear()
+            else:
+                self._transaction.end()
+
+    def _closed(self, key: int) -> None:
+        _traces.pop(key, None)
+        if self._transaction is not None:
+            (self._transaction.end if is_excused() else self._transaction.abandon)()
+
+
+_traces: dict[int, _Trace] = {}
 
 
 @contextmanager

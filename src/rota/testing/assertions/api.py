@@ -1,7 +1,7 @@
 """Assertions about enqueued jobs. They need no test framework and raise an `AssertionError` that lists the actual jobs.
 
-A job counts as enqueued whatever its current state, even after it has run. Jobs of an open transaction are only visible on its
-connection: pass `task.using(connection=connection)`, or assert inside `app.within(connection)`.
+A job counts as enqueued whatever its current state, even after it has run. Under `rota_app` and `fresh_store`, so does a job
+whose transaction is still open. Elsewhere, pass `task.using(connection=connection)`, or assert inside `app.within(connection)`.
 """
 
 from __future__ import annotations

@@ -21,6 +21,7 @@ from rota.stores.transactions.enqueue import DeferredInsert
 from rota.stores.transactions.scope import ConnectionScope
 from rota.testing.assertions.dependencies import LinkedRow, linked
 from rota.testing.assertions.matching import Expected
+from rota.testing.transactions import StoreUnderTest
 
 ALL = tuple(State)
 _PAGE = 1_000
@@ -135,6 +136,8 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
 
 
 def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents: bool) -> list[JobRow]:
+    if isinstance(app.lazy_store, StoreUnderTest):
+        app.lazy_store.join()
     found: list[JobRow] = []
     page = app.store.find(Filter(states, task=task), _PAGE)
     while page:

@@ -1,0 +1,184 @@
+"""Follows the jobs in a caller's transaction, and reports those that its end discards by accident.
+
+An accident is an end with no commit, no explicit rollback and no exception. No driver has an event that tells a rollback from a
+close, so `observe` overrides those methods, on the objects that carry jobs and on no others.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import sys
+from collections import deque
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from typing import Any, Protocol, cast
+from weakref import WeakKeyDictionary, ref
+
+from rota.stores.base.dialect import Dialect, Steps
+
+log = logging.getLogger("rota")
+
+_MAX_CALLS = 100
+"""The number of a transaction's latest enqueues that are remembered."""
+_LIBRARIES = frozenset({"rota", "asyncio", "contextlib", "asgiref", "concurrent", "threading"})
+"""The packages whose frames lie between an insert and the line that enqueued."""
+
+tearing_down = False
+"""Set while a test is torn down. Its fixtures close their connections in order to discard what the test wrote."""
+
+
+class Observer(Protocol):
+    """A test's view of the transactions in which its app enqueues."""
+
+    def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None: ...
+    def discarded(self, message: str) -> None: ...
+
+    def join_for(self, ids: Sequence[str]) -> None:
+        """Move the app's store into the transaction that has one of these jobs, if any has."""
+        ...
+
+    def has(self, id: str) -> bool:
+        """Return whether this job waits for the commit of the transaction that the store has joined."""
+        ...
+
+
+@dataclass(slots=True)
+class Enqueue:
+    """One call that added jobs to a transaction."""
+
+    task: str
+    id: str
+    """The id of its first job."""
+    line: str
+    dialect: Dialect
+    observer: Observer | None
+    savepoint: object = None
+
+
+class Uncommitted:
+    """The enqueues of one transaction."""
+
+    def __init__(self, connection: Callable[[], Any], is_open: Callable[[Any], bool]) -> None:
+        self.connection = connection
+        """Returns the connection, or `None` once it has been collected."""
+        self.calls: deque[Enqueue] = deque(maxlen=_MAX_CALLS)
+        self.savepoint: object = None
+        """Identifies the savepoint to which the next enqueue belongs."""
+        self.ended = False
+        self._is_open = is_open
+        self._pid = os.getpid()
+
+    def is_open(self) -> bool:
+        """Return whether the transaction may still be open. It may be a later one, if the driver hid the end of this one."""
+        if self.ended or self._pid != os.getpid() or (connection := self.connection()) is None:
+            return False
+        with suppress(Exception):  # each driver has its own error for a closed connection
+            return self._is_open(connection)
+        return False
+
+    def add(self, task: str, ids: Sequence[str], dialect: Dialect, observer: Observer | None) -> None:
+        self.calls.append(Enqueue(task, ids[0], _calling_line(), dialect, observer, self.savepoint))
+        if "flask" in sys.modules:
+            _watch_flask()
+        if observer is not None:
+            observer.enqueued(self, ids)
+
+    def end(self) -> None:
+        self.ended = True
+        self.calls.clear()
+
+    def release(self) -> None:
+        """Stop keeping a connection alive that has no weak references."""
+        if not isinstance(self.connection, ref):
+            self.connection = lambda: None
+
+    def abandon(self) -> None:
+        """Report all jobs, because the connection is gone."""
+        if self._pid == os.getpid():  # a forked child ends none of its parent's transactions
+            report(self.calls)
+        self.end()
+
+    def visible_steps(self) -> Steps[set[str]]:
+        """Return the ids of the remembered jobs that the connection sees."""
+        return {row[0] for row in (yield "get", {"ids": [call.id for call in self.calls]})}
+
+    def report_among(self, ids: set[str]) -> None:
+        report(call for call in self.calls if call.id in ids)
+
+
+open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
+"""By connection. Its pool, its driver or the garbage collector may end a transaction unnoticed."""
+
+
+def forget(connection: object) -> None:
+    """Stop following the connection's transaction, which has ended."""
+    if (transaction := open_transactions.pop(connection, None)) is not None:
+        transaction.end()
+
+
+def report(calls: Iterable[Enqueue]) -> None:
+    """Log an error for each line whose jobs were discarded."""
+    for call in {(call.task, call.line): call for call in calls}.values():
+        message = (
+            f"job {call.id} ({call.task}), enqueued at {call.line}, was discarded because its transaction ended without a "
+            "commit: commit after the enqueue, or call rollback() if you mean to discard it"
+        )
+        log.error("%s", message)
+        if call.observer is not None:
+            call.observer.discarded(message)
+
+
+def is_excused() -> bool:
+    """Return whether a close at this point is meant to discard: it follows an exception, or tears a test down."""
+    error = sys.exception()
+    return tearing_down or (error is not None and not isinstance(error, GeneratorExit)) or _flask_request_failed()
+
+
+def observe(target: object, overrides: type) -> None:
+    """Give one object the methods of `overrides`, by making it an instance of a subclass of its class."""
+    if not hasattr(type(target), "_rota_class") and type(target) is target.__class__:  # a proxy would pass the assignment on
+        with suppress(TypeError):  # a class that cannot be extended
+            target.__class__ = _subclass(cast(type, type(target)), overrides)
+
+
+def original(target: Any) -> Any:
+    """Return what `super()` would in a method that `observe` has given to the object."""
+    return super(target._rota_class, target)
+
+
+@cache
+def _subclass(base: type, overrides: type) -> type:
+    """The methods are copied, because a second base class would change the layout of instances."""
+    namespace = {name: getattr(overrides, name) for name in dir(overrides) if not name.startswith("__")}
+    namespace |= {"__slots__": (), "__module__": base.__module__, "__qualname__": base.__qualname__}
+    subclass: Any = type(base.__name__, (base,), namespace)
+    subclass._rota_class = subclass
+    return cast(type, subclass)
+
+
+def _calling_line() -> str:
+    frame = sys._getframe(1)
+    while frame.f_back is not None and str(frame.f_globals.get("__name__")).partition(".")[0] in _LIBRARIES:
+        frame = frame.f_back
+    return f"{frame.f_code.co_filename}:{frame.f_lineno}"
+
+
+@cache
+def _watch_flask() -> None:
+    """Note failed requests, because Flask has turned their exception into a response by the time that it tears them down."""
+    flask = sys.modules["flask"]
+
+    def note(_: object, response: Any = None, **__: object) -> None:
+        flask.g._rota_failed = response is None or response.status_code >= 400
+
+    with suppress(RuntimeError):  # before Flask 2.3, signals need an optional package
+        flask.got_request_exception.connect(note, weak=False)
+        flask.request_finished.connect(note, weak=False)
+
+
+def _flask_request_failed() -> bool:
+    flask = sys.modules.get("flask")
+    return flask is not None and flask.has_app_context() and flask.g.get("_rota_failed", False)

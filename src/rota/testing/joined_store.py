@@ -1,0 +1,175 @@
+"""A view of a SQL store that runs every operation in a test's open transaction, on the test's own connection."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, TypeVar, cast
+
+from rota._utils.clock import Micros
+from rota._utils.loops import running_loop
+from rota.errors import ConfigError, StoreError
+from rota.model import Inserted, Lost, NewJob
+from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Steps
+from rota.stores.base.waiter import Waiter
+from rota.stores.sql.database import Database, Run, Send
+from rota.stores.sql.insert import insert_steps
+from rota.stores.sql.store import SqlStore
+from rota.stores.sqlite.database import run_call
+from rota.stores.sqlite.queries import Cursor
+from rota.stores.transactions import ConnectionAdapter, adapter_for
+
+T = TypeVar("T")
+
+
+class JoinedStore(SqlStore):
+    """It owns no connection, so it needs no closing. `loop` is the event loop of an async connection."""
+
+    def __init__(self, store: SqlStore, connection: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> None:
+        self._store = store
+        self._joined = _JoinedDatabase(store, connection, loop)
+        super().__init__(cast(Database, self._joined))
+
+    def dialect(self) -> Dialect:
+        return self._store.dialect()
+
+    def waiter(self, id: str) -> Waiter:
+        return self._store.waiter(id)
+
+    @contextmanager
+    def around_job(self, is_open: Callable[[], bool]) -> Iterator[None]:
+        """Keep a job's database error from breaking the transaction, as it would on Postgres.
+
+        The savepoint is never released, because that would also release one that the job's session still uses.
+        """
+        database = self._joined
+        if database.kind != "postgres":
+            yield
+            return
+        before = database.savepoint()
+        database.read("mark", {})
+        yield
+        try:
+            if is_open():
+                database.read("needs", {})
+        except StoreError:
+            if (savepoint := database.savepoint()) not in (None, before):
+                database.on_connection(savepoint.rollback)
+            else:
+                database.run("back_to_mark")
+
+
+class _JoinedDatabase:
+    """The queries of a `Database`, with a savepoint for each of its transactions. The store's own database does the rest."""
+
+    def __init__(self, store: SqlStore, connection: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> None:
+        self._database = store._database
+        self._dialect = store.dialect()
+        self._connection = connection
+        self._loop = loop
+        self._lock = threading.RLock()
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._database, name)
+
+    def read(self, query: str, params: Params) -> list[Row]:
+        if self.kind == "sqlite":
+            return run_call(cast(Cursor, self), query, params)
+        steps: Steps[list[Row]] = self._dialect.wrap(_one(query, {**params, "durable": True}))  # type: ignore[attr-defined]
+        return self._run_steps(steps, self._dialect)
+
+    def run(self, query: str, params: Params | None = None, part: slice | None = None) -> list[Row]:
+        """Run a query's statements, or a part of them, like SQLite's `Cursor`."""
+        dialect = self._dialect if part is None else cast(Dialect, _Part(self._dialect, part))
+        return self._run_steps(_one(query, params or {}), dialect)
+
+    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+        return self.transaction(lambda run: [run(*call) for call in calls])
+
+    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+        self._check_may_block()
+        with self._lock:
+            self.run("mark")
+            try:
+                result = func(self.read)
+            except Exception:
+                self.run("back_to_mark")
+                self.run("unmark")
+                raise
+            self.run("unmark")
+            return result
+
+    def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
+        return self.transaction(func)
+
+    def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
+        def send(calls: Sequence[Call]) -> list[list[Row]]:
+            return [self.read(*call) for call in calls]
+
+        return self.transaction(lambda _: func(send, send))
+
+    def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
+        steps = insert_steps(list(jobs), now)
+        return self.transaction(lambda _: self._run_steps(steps, self._dialect))
+
+    def savepoint(self) -> Any:
+        """Return the innermost savepoint of a SQLAlchemy connection."""
+        return getattr(self._connection(), "get_nested_transaction", lambda: None)()
+
+    def on_connection(self, call: Callable[[], T]) -> T:
+        """Make a blocking call to the connection. One of async SQLAlchemy works only in a greenlet on its loop."""
+        if not self._is_async():
+            return call()
+        from sqlalchemy.util import greenlet_spawn
+
+        return self._on_loop(partial(greenlet_spawn, call))
+
+    def _run_steps(self, steps: Steps[T], dialect: Dialect) -> T:
+        self._check_may_block()
+        adapter = adapter_for(self._connection())
+        with self._lock:
+            if isinstance(adapter, ConnectionAdapter):
+                return self.on_connection(partial(adapter.run, steps, dialect))
+            return self._on_loop(partial(adapter.arun, steps, dialect))
+
+    def _on_loop(self, call: Callable[[], Coroutine[Any, Any, T]]) -> T:
+        assert self._loop is not None
+        return asyncio.run_coroutine_threadsafe(call(), self._loop).result()
+
+    def _is_async(self) -> bool:
+        connection = self._connection()
+        if not isinstance(adapter_for(connection), ConnectionAdapter):
+            return True
+        return bool(getattr(getattr(connection, "dialect", None), "is_async", False))
+
+    def _check_may_block(self) -> None:
+        if self._is_async() and (self._loop is None or self._loop is running_loop() or not self._loop.is_running()):
+            raise ConfigError(
+                "this test's jobs are not committed yet, and a blocking call cannot reach them through their async connection: "
+                "await the async variant, such as aassert_enqueued, adrain, aenqueue or job.arefresh()"
+            )
+
+
+class _Part:
+    """A SQLite dialect that runs some statements of a query. Only the first statement returns rows."""
+
+    def __init__(self, dialect: Dialect, part: slice) -> None:
+        self._dialect = dialect
+        self._part = part
+        self._count = 0
+        self.meaning = dialect.meaning
+
+    def statements(self, query: str, params: Params) -> list[Statement]:
+        statements = self._dialect.statements(query, params)
+        self._count = len(statements)
+        return statements[self._part]
+
+    def rows(self, query: str, answers: Sequence[Sequence[Row]]) -> list[Row]:
+        return [] if self._part.start else self._dialect.rows(query, [*answers, *[[]] * (self._count - len(answers))])
+
+
+def _one(query: str, params: Params) -> Steps[list[Row]]:
+    return (yield query, params)

@@ -1,0 +1,192 @@
+"""Jobs that a transaction's end discards are reported, unless a rollback or an exception ended it."""
+
+from __future__ import annotations
+
+import gc
+import sqlite3
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import closing, suppress
+from inspect import isawaitable
+from typing import Any
+
+import flask
+import psycopg
+import pytest
+from fastapi import Depends, FastAPI, HTTPException
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
+from starlette.testclient import TestClient
+
+from rota.errors import JobNotFound
+from rota.testing import fresh_store
+from stores.transactions.conftest import Shop
+from stores.transactions.drivers import Own, Undone, an_async_engine, an_engine
+
+Reports = Callable[[], list[str]]
+
+
+@pytest.fixture
+def reports(caplog: pytest.LogCaptureFixture) -> Reports:
+    return lambda: [record.getMessage() for record in caplog.records if (record.name, record.levelname) == ("rota", "ERROR")]
+
+
+async def call(own: Own, method: str) -> None:
+    if isawaitable(result := getattr(own.connection, method)()):
+        await result
+
+
+@pytest.fixture
+def on_watched(driver: tuple[str, str], on: Callable[..., None]) -> Callable[[Callable[[Own], Awaitable[None]]], None]:
+    """`on`, for the drivers that begin transactions by themselves and show their end."""
+    if driver[1].startswith(("sqlite3", "asyncpg", "Django", "psycopg, autocommit")):
+        pytest.skip("covered below, or its blocks always commit or roll back")
+    return on
+
+
+def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on_watched: Any, reports: Reports) -> None:
+    def committed(own: Own) -> Any:
+        return own.enqueue(shop.send_receipt.using(connection=own.connection), 1)
+
+    async def use(own: Own) -> None:
+        await committed(own)
+        await call(own, "commit")
+        await own.enqueue(shop.app.named("late").using(connection=own.connection), 2)
+        await call(own, "close")
+
+    on_watched(use)
+    [report] = reports()
+    assert "(late), enqueued at " in report
+    assert "drivers.py:" in report
+    assert shop.found() == ([], [1])
+
+
+def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on_watched: Any, reports: Reports) -> None:
+    async def rolled_back(own: Own) -> None:
+        task = shop.send_receipt.using(connection=own.connection)
+        await own.enqueue(task, 1)
+        await call(own, "rollback")
+        await own.run(shop.order(1))
+        with suppress(Undone):
+            async with own.savepoint():
+                await own.enqueue(task, 2)
+                raise Undone
+        await call(own, "close")
+
+    async def failed(own: Own) -> None:
+        await own.enqueue(shop.send_receipt.using(connection=own.connection), 3)
+        raise Undone
+
+    on_watched(rolled_back)
+    with suppress(Undone):
+        on_watched(failed)
+    assert reports() == []
+    assert shop.found() == ([], [])
+
+
+def test_a_released_savepoint_commits_nothing(shop: Shop, on_watched: Any, reports: Reports) -> None:
+    async def use(own: Own) -> None:
+        await own.run(shop.order(1))
+        async with own.savepoint():
+            await own.enqueue_many(shop.send_receipt.using(connection=own.connection), [(1,), (2,)])
+        await call(own, "close")
+
+    on_watched(use)
+    assert len(reports()) == 1
+
+
+def test_a_commit_by_a_block_or_by_sql_is_quiet(postgres_shop: Shop, reports: Reports) -> None:
+    shop = postgres_shop
+    with closing(psycopg.connect(shop.url)) as connection:
+        with connection.transaction():
+            shop.send_receipt.using(connection=connection).enqueue(1)
+        connection.execute("select 1")
+    with an_engine(shop.url) as engine, Session(engine) as session:
+        shop.send_receipt.using(connection=session).enqueue(2)
+        session.execute(text("commit"))
+    assert (reports(), shop.found()) == ([], ([], [1, 2]))
+
+
+def test_a_session_that_is_never_closed_is_reported(sqlite_shop: Shop, reports: Reports) -> None:
+    with an_engine(sqlite_shop.url) as engine:
+        sqlite_shop.send_receipt.using(connection=Session(engine)).enqueue(1)
+        gc.collect()
+    [report] = reports()
+    assert __file__ in report
+
+
+@pytest.mark.parametrize(("end", "reported"), [("select 1", 1), ("commit", 0), ("rollback", 0)])
+def test_sqlite3_is_reported_in_tests(sqlite_shop: Shop, reports: Reports, end: str, reported: int) -> None:
+    shop = sqlite_shop
+    with fresh_store(shop.app, shop.url), closing(sqlite3.connect(shop.url.removeprefix("sqlite:///"))) as connection:
+        with shop.app.within(connection):
+            shop.send_receipt.enqueue(1)
+        connection.execute(end)
+    assert len(reports()) == reported
+
+
+def test_sqlite3_keeps_its_trace_callback_outside_tests(sqlite_shop: Shop) -> None:
+    statements: list[str] = []
+    with closing(sqlite3.connect(sqlite_shop.url.removeprefix("sqlite:///"))) as connection:
+        connection.set_trace_callback(statements.append)
+        job = sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
+        with pytest.raises(JobNotFound, match="not committed yet"):
+            job.refresh()
+        connection.commit()
+    assert statements[-1] == "COMMIT"
+
+
+@pytest.mark.parametrize("kind", ["sync", "async"])
+def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) -> None:
+    shop, web = sqlite_shop, FastAPI()
+
+    def sync_db() -> Iterator[Session]:
+        with an_engine(shop.url) as engine, Session(engine) as session:
+            yield session
+
+    async def async_db() -> Any:
+        async with an_async_engine(shop.url, "aiosqlite") as engine, AsyncSession(engine) as session:
+            yield session
+
+    async def route(status: int, db: Any = Depends(sync_db if kind == "sync" else async_db)) -> None:  # noqa: B008
+        task = shop.send_receipt.using(connection=db)
+        _ = task.enqueue(1) if kind == "sync" else await task.aenqueue(1)
+        if status != 200:
+            raise HTTPException(status)
+
+    web.post("/{status}")(route)
+    with TestClient(web) as client:
+        assert (client.post("/409").status_code, reports()) == (409, [])
+        client.post("/200")
+    [report] = reports()
+    assert __file__ in report
+
+
+def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
+    web = flask.Flask("shop")
+    web.logger.disabled = True
+    with an_engine(sqlite_shop.url) as engine:
+        session = scoped_session(sessionmaker(engine))
+        web.teardown_appcontext(lambda _: session.remove())
+
+        @web.post("/<int:status>")
+        def route(status: int) -> str:
+            sqlite_shop.send_receipt.using(connection=session).enqueue(1)
+            if status == 500:
+                raise Undone
+            return "" if status == 200 else flask.abort(status)
+
+        client = web.test_client()
+        assert ([client.post(f"/{status}").status_code for status in (409, 500)], reports()) == ([409, 500], [])
+        client.post("/200")
+        assert len(reports()) == 1
+
+        @sqlite_shop.app.task(name="fails", max_attempts=1)
+        def fails() -> None:
+            sqlite_shop.send_receipt.using(connection=session).enqueue(1)
+            raise Undone
+
+        sqlite_shop.app.wrap_jobs(web.app_context)
+        fails.enqueue()
+        sqlite_shop.app.drain()
+    assert sum("was discarded" in report for report in reports()) == 1
