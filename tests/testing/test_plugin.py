@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import re
 import sys
 import unittest
@@ -13,6 +12,7 @@ import pytest
 import rota
 from rota import Rota
 from rota.testing import assert_enqueued, fresh_store
+from support.postgres_servers import PostgresServer
 
 pytest_plugins = ["pytester"]
 
@@ -48,6 +48,12 @@ ALONE = ("--disable-plugin-autoload", "-p", "rota.testing.pytest_plugin", "-p", 
 def run(project: pytest.Pytester, code: str) -> pytest.RunResult:
     project.makepyfile(test_shop=code)
     return project.runpytest_inprocess(*ALONE)
+
+
+def run_apart(project: pytest.Pytester, code: str) -> pytest.RunResult:
+    """In another process: pytester unloads what a run has imported, and SQLAlchemy cannot be imported twice."""
+    project.makepyfile(test_shop=code)
+    return project.runpytest_subprocess(*ALONE)
 
 
 def test_each_test_has_an_empty_store_and_a_clock(project: pytest.Pytester) -> None:
@@ -229,6 +235,37 @@ def test_the_tests_in_the_guide_pass_as_written(pytester: pytest.Pytester) -> No
     result.assert_outcomes(passed=3)
 
 
+def test_the_guides_transaction_fixture_works(pytester: pytest.Pytester, postgres_server: PostgresServer) -> None:
+    [fixtures] = re.findall(r"```python\n# tests/conftest\.py\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
+    shop = """
+from sqlalchemy.orm import sessionmaker
+Session = sessionmaker()
+
+@app.resource(per="job")
+def session():
+    with Session.begin() as opened:
+        yield opened
+
+@app.task
+def charge() -> None:
+    send_receipt.using(connection=session.get()).enqueue(1)
+"""
+    tests = """
+import pytest
+from shop import charge
+
+@pytest.mark.parametrize("again", range(2))
+def test_charge(db, rota_app, again):
+    charge.using(connection=db).enqueue()
+    assert [str(event) for event in rota_app.drain()] == ["ran shop.charge", "ran shop.send_receipt"]
+"""
+    with postgres_server.database() as url:
+        pytester.makeconftest(fixtures.replace("postgresql://localhost/shop_test", url))
+        pytester.makepyfile(shop=TASKS + shop)
+        pytester.makeini("[pytest]\nrota_app = shop:app\npythonpath = .\nfilterwarnings = error")
+        run_apart(pytester, tests).assert_outcomes(passed=2)
+
+
 class Receipts(unittest.TestCase):
     """What the guide says of unittest."""
 
@@ -306,7 +343,7 @@ class TestCase(unittest.TestCase):
     def tearDown(self):
         self.session.close()
 """
-    result = run(project, DATABASE + tests)
+    result = run_apart(project, DATABASE + tests)
     result.assert_outcomes(passed=3, failed=1)
     result.stdout.fnmatch_lines(["*_ test_forgotten _*", "job * (tasks.send_receipt), enqueued at *test_shop.py:*discarded*"])
 
@@ -320,7 +357,6 @@ def test_abandoned(rota_app, rota_url, request):
     request.addfinalizer(engine.dispose)
     send_receipt.using(connection={connection}).enqueue(1)
 """
-    result = run(project, DATABASE + tests)
-    gc.collect()  # the connection has returned to a disposed pool
+    result = run_apart(project, DATABASE + tests)
     assert result.ret == pytest.ExitCode.TESTS_FAILED
     result.stdout.fnmatch_lines(["job * was discarded*"])

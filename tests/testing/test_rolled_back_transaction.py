@@ -93,10 +93,14 @@ def test_async_jobs_run_with_sessions_of_their_own(app: Rota) -> None:
     def double(number: int) -> int:
         return 2 * number
 
+    @app.resource(per="job")
+    async def db() -> Any:
+        async with sessions.begin() as session:
+            yield session
+
     @app.task
     async def register() -> None:
-        async with sessions.begin() as session:
-            await double.using(connection=session).aenqueue(1)
+        await double.using(connection=await db.aget()).aenqueue(1)
         await double.aenqueue(2)
 
     async def check() -> None:
@@ -117,6 +121,22 @@ def test_async_jobs_run_with_sessions_of_their_own(app: Rota) -> None:
             await connection.rollback()
 
     asyncio.run(check())
+
+
+def test_a_job_may_use_the_session_of_the_test(app: Rota) -> None:
+    with an_engine(database(app)) as engine, engine.connect() as connection:
+        connection.exec_driver_sql("begin" if engine.name == "sqlite" else "select 1")
+        with sessions(bind=connection) as session:
+
+            @app.task(max_attempts=1)
+            def work(statement: str) -> None:
+                session.execute(text(statement))
+                session.commit()
+
+            work.using(connection=session).enqueue_many([("select 1",), ("select missing",)])
+            app.drain()
+            assert [job.status for job in enqueued(app)] == ["succeeded", "failed"]
+        connection.rollback()
 
 
 def test_a_plain_connection_outlives_the_database_error_of_a_job(app: Rota) -> None:

@@ -15,8 +15,10 @@ from rota.errors import ConfigError, StoreError
 from rota.model import Inserted, Lost, NewJob
 from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Steps
 from rota.stores.base.waiter import Waiter
+from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Database, Run, Send
-from rota.stores.sql.insert import insert_steps
+from rota.stores.sql.insert import add_detached
+from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite.database import run_call
 from rota.stores.sqlite.queries import Cursor
@@ -112,8 +114,11 @@ class _JoinedDatabase:
         return self.transaction(lambda _: func(send, send))
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
-        steps = insert_steps(list(jobs), now)
-        return self.transaction(lambda _: self._run_steps(steps, self._dialect))
+        linker = Linker(now)
+        chunks = list(chunked(linker.detach(jobs)))
+        return self.transaction(
+            lambda run: linker.link(run, [each for chunk in chunks for each in add_detached(run, chunk, now)])
+        )
 
     def savepoint(self) -> Any:
         """Return the innermost savepoint of a SQLAlchemy connection."""

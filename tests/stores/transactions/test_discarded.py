@@ -5,17 +5,19 @@ from __future__ import annotations
 import gc
 import sqlite3
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from inspect import isawaitable
 from typing import Any
 
 import flask
 import psycopg
 import pytest
+import sqlmodel
 from fastapi import Depends, FastAPI, HTTPException
+from flask_sqlalchemy import SQLAlchemy
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
-from sqlalchemy.orm import Session, scoped_session, sessionmaker
+from sqlalchemy.orm import Session
 from starlette.testclient import TestClient
 
 from rota.errors import JobNotFound
@@ -141,7 +143,7 @@ def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) ->
     shop, web = sqlite_shop, FastAPI()
 
     def sync_db() -> Iterator[Session]:
-        with an_engine(shop.url) as engine, Session(engine) as session:
+        with an_engine(shop.url) as engine, sqlmodel.Session(engine) as session:
             yield session
 
     async def async_db() -> Any:
@@ -165,9 +167,12 @@ def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) ->
 def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
     web = flask.Flask("shop")
     web.logger.disabled = True
-    with an_engine(sqlite_shop.url) as engine:
-        session = scoped_session(sessionmaker(engine))
-        web.teardown_appcontext(lambda _: session.remove())
+    web.config["SQLALCHEMY_DATABASE_URI"] = sqlite_shop.url
+    db = SQLAlchemy(web)
+    session = db.session
+    with ExitStack() as stack:
+        with web.app_context():
+            stack.callback(db.engine.dispose)
 
         @web.post("/<int:status>")
         def route(status: int) -> str:
