@@ -1,1 +1,1 @@
-"""A FastAPI application whose routes and tasks share an asyncpg pool on one event loop."""
+"""A FastAPI application whose routes and tasks share an async SQLAlchemy engine on one event loop."""

@@ -3,27 +3,25 @@
 import os
 from collections.abc import AsyncIterator
 
-import asyncpg
 import httpx
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession
 
+from examples.fastapi.models import DATABASE_URL, Base, Order, Session, engine
 from rota import Rota
 
-DATABASE_URL = os.environ.get("DATABASE_URL", "postgresql:///shop")
 WEBHOOK_URL = os.environ.get("WEBHOOK_URL")
 
 app = Rota(DATABASE_URL)
 
 
 @app.resource
-async def database() -> AsyncIterator[asyncpg.Pool]:
-    async with asyncpg.create_pool(DATABASE_URL, min_size=1, max_size=5) as pool:
-        async with pool.acquire() as connection, connection.transaction():
-            await connection.execute("select pg_advisory_xact_lock(hashtext('orders'))")  # processes may start together
-            await connection.execute(
-                "create table if not exists orders "
-                "(id bigserial primary key, item text not null, confirmed boolean not null default false)"
-            )
-        yield pool
+async def tables() -> AsyncIterator[None]:
+    async with engine.begin() as connection:
+        await connection.execute(text("select pg_advisory_xact_lock(hashtext('orders'))"))  # processes may start together
+        await connection.run_sync(Base.metadata.create_all)
+    yield
+    await engine.dispose()
 
 
 @app.resource
@@ -31,11 +29,18 @@ def http() -> httpx.AsyncClient:
     return httpx.AsyncClient(timeout=10)
 
 
+@app.resource(per="job")
+async def db() -> AsyncIterator[AsyncSession]:
+    async with Session.begin() as session:  # commits when the task returns
+        yield session
+
+
 @app.task(name="confirm_order", timeout=30)
 async def confirm_order(order_id: int) -> None:
     """Report the order to the webhook, if there is one, and mark it as confirmed."""
+    session = await db.aget()
+    order = await session.get_one(Order, order_id)
     if WEBHOOK_URL:
-        item = await database.get().fetchval("select item from orders where id = $1", order_id)
-        response = await http.get().post(WEBHOOK_URL, json={"id": order_id, "item": item})
+        response = await http.get().post(WEBHOOK_URL, json={"id": order.id, "item": order.item})
         response.raise_for_status()
-    await database.get().execute("update orders set confirmed = true where id = $1", order_id)
+    order.confirmed = True
