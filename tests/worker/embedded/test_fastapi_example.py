@@ -18,6 +18,7 @@ import httpx
 import pytest
 
 from rota import Rota, State
+from tests.support.patience import PATIENCE
 from tests.support.stores import fresh_database
 from tests.support.workers import eventually
 
@@ -38,6 +39,17 @@ def webhook() -> Iterator[tuple[str, list[Any]]]:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield f"http://127.0.0.1:{server.server_port}/", received
         server.shutdown()
+
+
+@pytest.mark.slow
+def test_its_own_test_passes_and_leaves_nothing(request: pytest.FixtureRequest, tmp_path: Path) -> None:
+    with fresh_database("postgres", request, tmp_path) as url:
+        command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "examples/fastapi"]
+        options = {"cwd": Path(__file__).parents[3], "capture_output": True, "text": True, "timeout": PATIENCE}
+        done = subprocess.run(command, env={**os.environ, "DATABASE_URL": url}, check=False, **options)
+        assert "1 passed" in done.stdout, done.stdout + done.stderr
+        with Rota(url) as app:
+            assert app.jobs() == []
 
 
 @pytest.mark.slow
