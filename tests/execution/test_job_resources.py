@@ -304,7 +304,7 @@ def test_the_errors_of_hooks_are_kept_with_the_job(app, job_logs, caplog):
         assert job.wait(PATIENCE).status == "succeeded"
         eventually(lambda: len(warnings_of(app, job)) == 2)
     around, success = warnings_of(app, job)
-    assert "commit raised OSError, which does not change the job's outcome" in around
+    assert "commit raised OSError (see the log), which does not change the job's outcome" in around
     assert 'per="job"' in around
     assert "<lambda> raised ZeroDivisionError" in success
     text = "\n".join(line.text for line in job.logs())
@@ -338,4 +338,4 @@ def test_the_error_of_a_hook_in_an_isolated_process_is_kept():
     with hooked.app as app:
         job = hooked.plain.enqueue()
         app.drain()
-        assert [each.split(" raised ")[1].split(",")[0] for each in warnings_of(app, job)] == ["SystemExit", "ValueError"]
+        assert [each.split(" raised ")[1].split()[0] for each in warnings_of(app, job)] == ["SystemExit", "ValueError"]

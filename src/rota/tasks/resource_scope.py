@@ -8,14 +8,19 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, supp
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from rota._utils.threads import run_to_end
+from rota._utils.threads import current_flow, run_to_end
 from rota.errors import ResourceError
 from rota.model.control import is_continue, is_wait
+from rota.stores.transactions.inspection import Aborted, check_not_aborted, watch_for_close
 from rota.tasks.current_job import attempt_of, running_job
 
 if TYPE_CHECKING:
     import asyncio
 
+_OTHER_FLOW = (
+    "It was opened in another asyncio task or thread, as under gather or wait_for. If its hook cannot close elsewhere, ask for "
+    "it first in the task function or step itself."
+)
 _selected: ContextVar[ResourceScope | None] = ContextVar("rota_resource_scope", default=None)
 
 
@@ -30,15 +35,30 @@ class Opened(NamedTuple):
     value: Any
     manager: Any
     is_async: bool
+    flow: object
+    """The asyncio task or thread that opened it."""
+    was_closed: Callable[[], bool] | None
+
+    @staticmethod
+    def here(value: object, manager: object, *, is_async: bool) -> Opened:
+        return Opened(value, manager, is_async, current_flow(), watch_for_close(value))
 
 
 class ResourceScope:
     """Opens each resource at its first use, in the caller's thread and context, and closes them in reverse order.
 
     `owner` is the attempt. A scope is `blocking` if synchronous code closes it. It shares what is open in `outer`.
+    `veto` returns an error if the block of a step has outlived its attempt, so that its resources must not commit.
     """
 
-    def __init__(self, owner: object, *, blocking: bool, outer: ResourceScope | None = None) -> None:
+    def __init__(
+        self,
+        owner: object,
+        *,
+        blocking: bool,
+        outer: ResourceScope | None = None,
+        veto: Callable[[], BaseException | None] | None = None,
+    ) -> None:
         self.owner = owner
         self.blocking = blocking
         self.outer = outer
@@ -47,6 +67,7 @@ class ResourceScope:
         """The resources of outer scopes that were asked for in this one."""
         self.kept: frozenset[Openable] = frozenset()
         """The resources that stay open until the last `close`, because hooks around the task have opened them."""
+        self._veto = veto
         self._is_closed = False
         self._lock = threading.RLock()
         self._opening: dict[Openable, asyncio.Lock] = {}
@@ -71,7 +92,7 @@ class ResourceScope:
             if (found := self._find(resource)) is None:
                 if not isinstance(manager := resource.manager(), AbstractContextManager):
                     raise self._needs_await(resource)
-                found = self.opened[resource] = Opened(manager.__enter__(), manager, is_async=False)
+                found = self.opened[resource] = Opened.here(manager.__enter__(), manager, is_async=False)
             return found.value
 
     async def aget(self, resource: Openable) -> Any:
@@ -85,7 +106,7 @@ class ResourceScope:
             if not (is_async or isinstance(manager, AbstractContextManager)):
                 raise self._needs_await(resource)
             value = await manager.__aenter__() if is_async else manager.__enter__()
-            self.opened[resource] = Opened(value, manager, is_async)
+            self.opened[resource] = Opened.here(value, manager, is_async=is_async)
             if self._is_closed:
                 await self.close(error := _too_late(resource))
                 raise error
@@ -106,23 +127,47 @@ class ResourceScope:
         seen = None if error is None or is_wait(error) or is_continue(error) else error
         failure = None
         while resource := next((each for each in reversed(self.opened) if last or each not in self.kept), None):
-            _, manager, is_async = self.opened.pop(resource)
+            opened = self.opened.pop(resource)
+            if seen is None:
+                seen = failure = await self._why_commit_is_void(resource, opened)
             trace = None if seen is None else seen.__traceback__
             details = (None, None, None) if seen is None else (type(seen), seen, trace)
             try:
-                await manager.__aexit__(*details) if is_async else manager.__exit__(*details)
+                await opened.manager.__aexit__(*details) if opened.is_async else opened.manager.__exit__(*details)
             except BaseException as raised:  # noqa: BLE001  # returned
                 if raised is not seen:
                     raised.add_note(f"raised while closing the resource {resource.name}")
+                    if opened.flow is not current_flow():
+                        raised.add_note(_OTHER_FLOW)
                     seen = failure = raised
                     continue
             if seen is not None:
                 seen.__traceback__ = trace
         return failure
 
+    async def _why_commit_is_void(self, resource: Openable, opened: Opened) -> BaseException | None:
+        """Return an error if the resource would close without one, although its writes are lost."""
+        if opened.was_closed is not None and opened.was_closed():
+            return ResourceError(
+                f"the session of the resource {resource.name} was closed before its commit, which discarded its writes: use "
+                "it without `with` or close(), because the resource closes it"
+            )
+        try:
+            await check_not_aborted(opened.value, blocking=self.blocking)
+        except Aborted:
+            return ResourceError(
+                f"the transaction of the resource {resource.name} cannot commit, because a statement has failed in it and the "
+                "error was caught: put that statement in a savepoint, such as `with session.begin_nested():`, or let the error "
+                "propagate"
+            )
+        except BaseException as interruption:  # noqa: BLE001  # the resource must still close
+            return interruption
+        return None
+
     async def _leave(self, error: BaseException | None) -> BaseException | None:
         try:
-            return await self.close(error)
+            veto = self._veto() if error is None and self._veto is not None and self.opened else None
+            return await self.close(veto or error) or veto
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
                 _selected.reset(self._token)
@@ -152,7 +197,7 @@ def selected_scope(owner: object) -> ResourceScope | None:
 def scope_for(resource: Openable) -> ResourceScope:
     """Return the scope in which a resource opens here. Raises `ResourceError` outside a job."""
     attempt: Any = None if (job := running_job()) is None else attempt_of(job)
-    if (scope := selected_scope(attempt)) is not None:
+    if (scope := _selected.get() if job is None else selected_scope(attempt)) is not None:  # a step may run in any thread
         return scope
     if not hasattr(attempt, "resources"):
         raise ResourceError(

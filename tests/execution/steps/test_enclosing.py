@@ -4,20 +4,27 @@ from __future__ import annotations
 
 import asyncio
 import sqlite3
-from contextlib import closing, contextmanager
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from datetime import UTC, datetime, timedelta
 
+import asyncpg
+import psycopg
 import pytest
 from flask import Flask
 from sqlalchemy import NullPool, create_engine, select, text
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
 
 from rota import Rota, current_job
 from rota.admin.waits import marks_of
 from rota.testing import rehearse
+from support.patience import PATIENCE
 from support.stores import fresh_database, kinds
+from support.workers import eventually
 
 
 class Base(DeclarativeBase):
@@ -244,6 +251,95 @@ def test_continuing_as_new_commits(apart):
             current_job().continue_as_new(left - 1)
 
     assert apart.run(count) == ("succeeded", ["0", "1"], [])
+
+
+def test_a_write_outside_steps_before_a_wait_gets_a_warning(apart):
+    status, _, [warning] = apart.run(lambda: apart.write("twice") or interrupt("wait"))
+    assert status == "succeeded"
+    assert "has writes of no finished step" in warning
+
+
+@pytest.mark.parametrize("in_step", [False, True])
+@pytest.mark.parametrize("savepoint", [False, True])
+def test_a_caught_error_that_has_aborted_the_transaction_fails_the_attempt(shop, in_step, savepoint):
+    def write() -> None:
+        session = shop.db.get()
+        session.add(Event(name="first"))
+        session.flush()
+        with suppress(IntegrityError), session.begin_nested() if savepoint else nullcontext():
+            session.add(Event(name=None))
+            session.flush()
+
+    outcome = shop.run((lambda: current_job().step("write", write)) if in_step else write)
+    assert outcome == (("succeeded", ["first"], []) if savepoint else ("failed", [], []))
+    assert savepoint or "begin_nested" in shop.job.reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("driver", ["sqlalchemy", "psycopg", "async psycopg", "asyncpg"])
+def test_so_does_a_failed_statement_on_postgres(request, tmp_path, driver):
+    @asynccontextmanager
+    async def connected():
+        if driver == "asyncpg":
+            connection = await asyncpg.connect(url)
+            try:
+                async with connection.transaction():
+                    yield connection
+            finally:
+                await connection.close()
+        elif driver == "psycopg":
+            with psycopg.connect(url) as connection:
+                yield connection
+        else:
+            async with await psycopg.AsyncConnection.connect(url) as connection:
+                yield connection
+
+    async def divide(by: int) -> None:
+        connection, query = await db.aget(), f"select 1 / {by}"
+        with suppress(Exception):
+            await connection.execute(text(query) if driver == "sqlalchemy" else query)
+
+    with fresh_database("postgres", request, tmp_path) as url, Rota("memory://") as app:
+        db = Shop(app, url).adb if driver == "sqlalchemy" else app.resource(connected, per="job")
+        jobs = app.task(max_attempts=1)(divide).enqueue_many([(1,), (0,)])
+        app.drain()
+        assert [job.refresh().status for job in jobs] == ["succeeded", "failed"]
+
+
+@pytest.mark.parametrize("commits", [False, True])
+def test_a_session_that_the_task_closes_without_a_commit_fails_the_attempt(apart, commits):
+    def write() -> None:
+        with apart.db.get() as session:
+            session.add(Event(name="new"))
+            if commits:
+                session.commit()
+
+    assert apart.run(write)[:2] == (("succeeded", ["new"]) if commits else ("failed", []))
+
+
+def test_a_step_in_a_thread_without_the_jobs_context_has_its_own(apart):
+    def order() -> None:
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(current_job().step, "reserve", apart.write, "reserved").result()
+
+    assert apart.run(order) == ("succeeded", ["reserved"], [])
+
+
+def test_a_step_that_returns_after_its_timeout_commits_nothing(apart):
+    go, ended = threading.Event(), threading.Event()
+
+    @apart.app.task(timeout=0.3, max_attempts=1)
+    def order() -> None:
+        try:
+            current_job().step("reserve", lambda: apart.write("late") or go.wait(PATIENCE))
+        finally:
+            ended.set()
+
+    with apart.app.beside():
+        assert order.enqueue().wait(PATIENCE).status == "failed"
+        go.set()
+        eventually(ended.is_set)
+    assert apart.run(lambda: None)[1] == []
 
 
 def test_finish_within_and_an_enqueue_commit_with_the_session(shop):

@@ -83,7 +83,9 @@ def handle_hook_error(
         log.error("%s raised an error in job %s (%s), %s", hook, job.id, job.task, result, exc_info=error)
     with suppress(Exception):
         failure = failure_of(error)
-        (_attempt(job).warn if warn is None else partial(warn, job))(f"{hook} raised {failure.type}, {result}", failure.trace)
+        (_attempt(job).warn if warn is None else partial(warn, job))(
+            f"{hook} raised {failure.type} (see the log), {result}", failure.trace
+        )
 
 
 def _attempt(job: CurrentJob) -> HookedAttempt:

@@ -14,10 +14,10 @@ from typing import Any
 from weakref import WeakSet
 
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.run import Call, Run
+from rota.execution.steps.run import Call, Run, StepAttempt
 from rota.model.control import Halt, Suspend
-from rota.stores.transactions import ConnectionAdapter, adapter_for
 from rota.stores.transactions.adapter import Activity
+from rota.stores.transactions.inspection import Aborted, activity_of, is_on_sqlite
 from rota.tasks.resource_scope import Openable, ResourceScope, selected_scope
 from rota.tasks.steps import StepScope
 
@@ -64,7 +64,8 @@ class Enclosing:
                 _warned_tasks.add(task)
                 log.warning(
                     "task %s saves steps inside %s. If that is a transaction, an error or a crash rolls back the writes of "
-                    'steps that stay saved: make it a resource with per="job", or use step_within',
+                    'steps that stay saved: make it a resource with per="job", or use step_within. If it is none, make it an '
+                    "around hook",
                     task.name, _CONTEXT,
                 )  # fmt: skip
 
@@ -88,11 +89,20 @@ class Enclosing:
                 "it are lost, because a saved step does not run again: open the transaction inside the step, or use step_within"
             )
 
-    def before_new_wait(self) -> None:
-        """End the run if a resource must commit its steps before the wait is saved. The next run comes to it at once."""
+    async def before_new_wait(self, call: Call) -> None:
+        """End the run if a resource must commit its steps before the wait is saved, or warn of other writes."""
         if self.joined is not None:
             self._gave_way = True
             raise Suspend(0, "commits its steps before it waits")
+        scope = _innermost(self.run.attempt)
+        for resource, (value, *_) in (scope.enclosing() | scope.opened).items():
+            now = None if resource in self._warned or self.run.client.app.eager else await _activity(value, call)
+            if now is Activity.WRITTEN or (now is Activity.OPEN and is_on_sqlite(value)):
+                self._warned.add(resource)
+                self._warn(
+                    f"the job waits in {call.step!r} while the resource {resource.name} has writes of no finished step. The "
+                    "next run repeats them, and on the store's SQLite file their lock fails the wait: put them into a step"
+                )
 
     def check_committed(self) -> None:
         """Fail the job if the run has ended for a commit that did not come, because every run would end there. It blocks."""
@@ -120,7 +130,7 @@ class StepResources:
         self._enclosing = enclosing
         self._call = call
         self._scope = scope
-        self.own = ResourceScope(attempt, blocking=call.blocking, outer=selected_scope(attempt) or attempt.resources())
+        self.own = ResourceScope(attempt, blocking=call.blocking, outer=_innermost(attempt), veto=attempt.forbids_commit)
         """The block in which to call the function."""
         self._before: dict[Openable, Activity | None] = {}
         self._used: list[Openable] = []
@@ -129,13 +139,13 @@ class StepResources:
         """The resource in whose transaction the step is to be saved."""
 
     async def before_call(self) -> None:
-        self._before = {each: await self._activity(opened.value) for each, opened in self.own.enclosing().items()}
+        self._before = {each: await _activity(opened.value, self._call) for each, opened in self.own.enclosing().items()}
 
     async def before_save(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> None:
         """Find the enclosing resources that the step has used, and have it saved in the transaction of one."""
         joined = self._enclosing.joined
         for resource, (value, *_) in self.own.enclosing().items():
-            before, now = self._before.get(resource), await self._activity(value)
+            before, now = self._before.get(resource), await _activity(value, self._call)
             if now is Activity.NONE:
                 continue
             is_given = resource in self.own.shared or any(each is value for each in _inputs(function, args, kwargs))
@@ -146,7 +156,7 @@ class StepResources:
                 self._maybe_used.append(resource)
             if now is not None and self._followed is None:
                 # While it has the write lock of the store's file, no other connection can save the step.
-                has_lock = now is Activity.OPEN and adapter_for(value).system == "sqlite"
+                has_lock = now is Activity.OPEN and is_on_sqlite(value)
                 if (is_used or has_lock or (joined is not None and joined[0] is resource)) and self._scope.follow(value):
                     self._followed = resource
 
@@ -158,14 +168,16 @@ class StepResources:
         used, maybe_used = ([each for each in found if each is not safe] for found in (self._used, self._maybe_used))
         enclosing.saved(step, used, maybe_used, in_block=self._scope.in_block)
 
-    async def _activity(self, value: object) -> Activity | None:
-        """Return `None` unless the value is a connection that can tell."""
-        with suppress(Exception):  # a session that has failed, or that another branch is using, may raise anything
-            if isinstance(adapter := adapter_for(value), ConnectionAdapter):
-                return adapter.activity()
-            if not self._call.blocking:
-                return await adapter.aactivity()
-        return None
+
+def _innermost(attempt: StepAttempt) -> ResourceScope:
+    return selected_scope(attempt) or attempt.resources()
+
+
+async def _activity(value: object, call: Call) -> Activity | None:
+    try:
+        return await activity_of(value, blocking=call.blocking)
+    except Aborted:  # closing it will fail the attempt
+        return Activity.WRITTEN
 
 
 def _inputs(function: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Iterator[object]:

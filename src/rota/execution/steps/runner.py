@@ -400,7 +400,7 @@ class Steps:
                 await replay.before_new(call)
                 if call.outer is None:
                     self._replay_if_asked()
-                self.enclosing.before_new_wait()
+                await self.enclosing.before_new_wait(call)
             in_thread = in_new_thread if runs_task_code else partial(run.io, call)
             try:
                 value = await self._look(call, stored, lambda: in_thread(lambda: look(call)))

@@ -1,0 +1,100 @@
+"""Finds out what the transaction of a per-job resource holds, in any database, if its value is a supported connection."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from typing import Any
+
+from rota.errors import ResourceError
+from rota.stores.base.dialect import postgres_state
+from rota.stores.transactions import ConnectionAdapter, adapter_for
+from rota.stores.transactions.adapter import Activity
+
+_HAS_WRITTEN = "select 1 where pg_current_xact_id_if_assigned() is not null"
+_IN_FAILED_TRANSACTION = "25P02"
+
+
+class Aborted(ResourceError):
+    """A statement has failed, after which a commit only rolls the transaction back."""
+
+
+async def activity_of(value: object, *, blocking: bool) -> Activity | None:
+    """Return what a commit would write, or `None` if that is unknown. A transaction on Postgres is never only `OPEN`.
+
+    Raises `Aborted`. If `blocking`, it never yields.
+    """
+    return await _inspect(value, _HAS_WRITTEN, blocking)
+
+
+async def check_not_aborted(value: object, *, blocking: bool) -> None:
+    """Raise `Aborted`, with a query that cannot itself fail on a server that only speaks Postgres's protocol."""
+    await _inspect(value, "select 1", blocking)
+
+
+async def _inspect(value: object, query: str, blocking: bool) -> Activity | None:
+    try:
+        adapter = adapter_for(value)
+        if (session := _session(adapter.native)) is not None and not session.is_active:
+            raise Aborted
+        if isinstance(adapter, ConnectionAdapter):
+            activity = adapter.activity()
+            if activity is Activity.NONE or adapter.system != "postgresql":
+                return activity
+            has_written = _has_row(adapter.native, query)
+        elif blocking:
+            return None
+        else:
+            activity = await adapter.aactivity()
+            if activity is Activity.NONE or adapter.system != "postgresql":
+                return activity
+            has_written = await _ahas_row(adapter.native, query)
+    except Exception as error:  # noqa: BLE001  # no connection, a broken one, or one that another branch is using
+        if isinstance(error, Aborted) or postgres_state(error) == _IN_FAILED_TRANSACTION:
+            raise Aborted from None
+        return None
+    return Activity.WRITTEN if has_written or activity is Activity.WRITTEN else Activity.NONE
+
+
+def is_on_sqlite(connection: object) -> bool:
+    return adapter_for(connection).system == "sqlite"
+
+
+def watch_for_close(value: object) -> Callable[[], bool] | None:
+    """If the value is a SQLAlchemy session in a transaction, return a check for whether closing it has discarded that."""
+    if (session := _session(value)) is None or (root := session.get_transaction()) is None:
+        return None
+    from sqlalchemy import event
+
+    endings: list[object] = []
+    for name in ("after_commit", "after_soft_rollback"):
+        event.listen(session, name, lambda *_: endings.append(None))
+    return lambda: not endings and session.get_transaction() is not root
+
+
+def _session(value: object) -> Any:
+    """Return the synchronous SQLAlchemy session that the value is or wraps."""
+    if (orm := sys.modules.get("sqlalchemy.orm")) is None:
+        return None
+    asynchronous = sys.modules.get("sqlalchemy.ext.asyncio")
+    if asynchronous is not None and isinstance(value, asynchronous.AsyncSession):
+        return value.sync_session
+    return value if isinstance(value, orm.Session) else None
+
+
+def _has_row(connection: Any, query: str) -> bool:
+    if _session(connection) is not None:
+        connection = connection.connection()
+    if hasattr(connection, "exec_driver_sql"):
+        return connection.exec_driver_sql(query).first() is not None
+    with connection.cursor() as cursor:
+        cursor.execute(query)
+        return cursor.fetchone() is not None
+
+
+async def _ahas_row(connection: Any, query: str) -> bool:
+    if hasattr(connection, "run_sync"):
+        return bool(await connection.run_sync(_has_row, query))
+    if hasattr(connection, "fetchval"):
+        return await connection.fetchval(query) is not None
+    return await (await connection.execute(query)).fetchone() is not None
