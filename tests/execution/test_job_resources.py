@@ -148,6 +148,30 @@ def test_concurrent_coroutines_of_a_job_share_one_and_other_jobs_have_their_own(
     assert events == ["open db"] * 2 + ["commit db"] * 2
 
 
+def test_a_coroutine_can_await_a_sync_one(memory):
+    events = []
+    assert work(memory, using(memory, tracked(memory, events), is_async=True)) == "succeeded"
+    assert events == ["open db", "commit db"]
+
+
+def test_one_that_cannot_close_in_another_asyncio_task_names_the_way_out(memory):
+    variable = ContextVar("variable")
+
+    @memory.resource(per="job")
+    async def db():
+        token = variable.set(1)
+        yield
+        variable.reset(token)
+
+    @memory.task(max_attempts=1)
+    async def opens_in_a_child() -> None:
+        await asyncio.gather(db.aget())
+
+    job = opens_in_a_child.enqueue()
+    memory.drain()
+    assert "ask for it first in the task function" in job.attempts()[0].failure.trace
+
+
 def test_a_task_that_returns_without_doing_its_work_commits_nothing(memory):
     events = []
     db = tracked(memory, events)

@@ -9,6 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from datetime import UTC, datetime, timedelta
+from functools import partial
+from types import SimpleNamespace
 
 import asyncpg
 import psycopg
@@ -122,7 +124,7 @@ def test_a_step_whose_commit_fails_is_not_saved(apart):
 
 
 @each_way
-@pytest.mark.parametrize("reach", ["get", "argument", "closure", "row"])
+@pytest.mark.parametrize("reach", ["get", "argument", "closure", "partial", "row"])
 def test_a_step_that_uses_the_jobs_session_is_saved_in_its_transaction(shop, how, reach):
     with shop.sessions.begin() as session:
         session.add(Event(id=100, name="new"))
@@ -135,6 +137,7 @@ def test_a_step_that_uses_the_jobs_session_is_saved_in_its_transaction(shop, how
             "get": (lambda: shop.db.get().execute(rename) and None,),
             "argument": (lambda own: own.execute(rename) and None, session),
             "closure": (lambda: session.execute(rename) and None,),
+            "partial": (partial(lambda own: own.execute(rename) and None, session),),
             "row": (lambda row: setattr(row, "name", "paid"), row),
         }
         job.step("pay", *calls[reach])
@@ -188,6 +191,26 @@ def test_a_step_beside_a_session_that_has_only_read_is_saved_at_once(shop):
         fail_once()
 
     assert (shop.run(order), charged) == (("succeeded", [], []), [1])
+
+
+def test_a_step_that_does_not_use_the_session_is_not_repeated_for_its_rollback(shop):
+    charged = []
+
+    def order() -> None:
+        shop.write("order")
+        current_job().step("charge", charged.append, 1)
+        fail_once()
+
+    assert (shop.run(order)[:2], charged) == (("succeeded", ["order"]), [1])
+
+
+@pytest.mark.parametrize("can_commit", [False, True])
+def test_a_value_of_another_library_gets_a_warning_if_it_can_commit(apart, can_commit):
+    @apart.app.resource(per="job")
+    def unit():
+        yield SimpleNamespace(**{"commit": print} if can_commit else {})
+
+    assert len(apart.run(lambda: current_job().step("use", lambda own: None, unit.get()))[2]) == can_commit
 
 
 def test_a_session_that_never_commits_cannot_keep_a_job_from_waiting_for_ever(tmp_path):
