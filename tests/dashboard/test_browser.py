@@ -22,6 +22,8 @@ from rota.dashboard.views import bulk
 from support import redis_servers
 from support.app_helpers import states
 from support.orders import Orders
+from support.patience import PATIENCE
+from support.workers import eventually, working
 from support.workflows import Flow
 
 SCREENS = {"desktop": {"width": 1280, "height": 800}, "phone": {"width": 320, "height": 640}}
@@ -324,3 +326,20 @@ def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits
     orders.broken = False
     memory.drain()
     assert (orders.ran, job.result()) == (["charge", "label", "label", "ship", "ship"], True)
+
+
+@pytest.mark.parametrize("screen", SCREENS)
+def test_a_worker_is_quieted_resumed_and_stopped(memory: Rota, page: Page, screen: str) -> None:
+    page.set_viewport_size(SCREENS[screen])
+    with working(memory, name="mail-1", lease=3) as worker, served(memory) as url:
+        eventually(memory.workers)
+        page.goto(f"{url}/workers")
+        click(page, "Quiet mail-1")
+        expect(page.get_by_text("claims no jobs")).to_be_visible()
+        usable(page)
+        click(page, "Resume all workers")
+        expect(page.get_by_text("Idle")).to_be_visible()
+        click(page, "Stop mail-1")
+        click(page, "Stop worker")
+        reports(page, "Asked worker mail-1 to stop.")
+        assert worker.wait(PATIENCE)

@@ -9,7 +9,7 @@ from zipfile import ZipFile
 import pytest
 
 from released import HERE, RELEASES
-from rota import __version__
+from rota import NotSupported, __version__
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
@@ -55,3 +55,28 @@ def test_each_worker_runs_the_children_of_the_other_and_finishes_its_jobs(store_
             finally:
                 worker.kill()
     assert results == [[old, new, "hello", new], [new, old, "hello", old]]
+
+
+@pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
+@pytest.mark.slow
+def test_a_worker_that_takes_no_requests_goes_on_and_is_named(store_url, tmp_path, caplog):
+    [wheel] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
+    with ZipFile(wheel) as files:
+        files.extractall(tmp_path / "release")
+    (tmp_path / "flows.py").write_text(PROGRAM.format(url=store_url))
+    program = runpy.run_path(str(tmp_path / "flows.py"))
+    command = [sys.executable, "-m", "rota", "worker", "--app", "flows:app", "--name", "old"]
+    environment = os.environ | {"PYTHONPATH": str(tmp_path / "release")}
+    with program["app"] as app, working(app, name="new", lease=3):
+        eventually(app.workers)
+        with subprocess.Popen(command, cwd=tmp_path, env=environment) as worker:
+            try:
+                eventually(lambda: len(app.workers()) == 2)
+                with pytest.raises(NotSupported, match=r"^worker old cannot be asked"):
+                    app.quiet_workers("*")
+                app.quiet_workers("new", wait=True, timeout=PATIENCE)
+                app.pause("*")
+                assert "worker old will go on claiming jobs" in caplog.text
+                assert program["child"].enqueue("x").wait(PATIENCE).result() == wheel.name.split("-")[1]
+            finally:
+                worker.kill()

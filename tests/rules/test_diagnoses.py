@@ -7,11 +7,11 @@ from rota._utils.clock import SECOND
 from rota.model import Activity, Count, JobRow, LimitRow, State
 from rota.rules.forecasts import time_to_admit
 from rota.rules.hangs import has_moved, is_overlong
-from rota.rules.health import Period, due_counts, is_paused
+from rota.rules.health import Period, due_counts
 from rota.rules.limit_sizes import read_size
 from rota.rules.limit_status import limit_status
 from rota.rules.outages import TaskHealth, Usual, failing_task
-from rota.rules.pauses import pause_name
+from rota.rules.pauses import is_paused, pause_name
 
 NOW = 1_900_000_000 * SECOND
 HOUR = 3_600 * SECOND

@@ -45,6 +45,7 @@ LONG_TESTS = (
     "cli/test_send.py",
     "cli/test_top.py",
     "cli/test_worker.py",
+    "cli/test_worker_requests.py",
     "codec/test_round_trips.py",
     "dashboard/",
     "django_backend/test_core_checks.py",

@@ -17,6 +17,7 @@ from rota.admin import schedules as schedules
 from rota.admin import search as search
 from rota.admin import signal_waits as signal_waits
 from rota.admin import stacks as stacks
+from rota.admin import workers as workers
 from rota.admin.bulk import BulkStep, change_matching
 from rota.admin.counts import finished_counts, unfinished_counts
 from rota.admin.failures import FailureGroup, Failures, failure_groups

@@ -12,7 +12,7 @@ from rota.admin.crashes import is_alone, is_blamed
 from rota.admin.followers import first_cause
 from rota.admin.hangs import MAX_RUNNING
 from rota.admin.limits import list_limits
-from rota.admin.queues import active_pauses, task_pauses
+from rota.admin.queues import queue_pause, task_pauses
 from rota.admin.stalls import stalled_workers
 from rota.admin.waits import wait_of
 from rota.errors import ArgumentsError
@@ -51,7 +51,7 @@ def explanation(
     ahead = _position(store, job) if job.state is State.QUEUED else None
     pauses = [] if job.state is State.RUNNING else store.pauses()
     of_task = task_pauses(pauses, current).get(job.task)
-    pause = next((pause for pause in active_pauses(pauses, current) if pause.queue == job.queue), of_task)
+    pause = queue_pause(job.queue, pauses, current) or of_task
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]

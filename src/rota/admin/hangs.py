@@ -14,10 +14,11 @@ from rota.codec.previews import Cut
 from rota.model import Activity, Count, Filter, JobRow, State, Transition, WorkerRow
 from rota.rules import hangs as rules
 from rota.rules.hangs import GRACE, STUCK_AFTER, TaskTraits, run_time
-from rota.rules.health import Problem, is_paused, since_resume
+from rota.rules.health import Problem, since_resume
 from rota.rules.history import OTHER
 from rota.rules.job_logs import lines_of
 from rota.rules.occupancy import able_workers, occupancy
+from rota.rules.pauses import is_paused
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews, whole_call

@@ -26,6 +26,7 @@ from rota.rules import health as rules
 from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
+from rota.rules.pauses import is_paused
 from rota.rules.pending_requests import PENDING, is_pending
 from rota.rules.schedules import new_schedule, overdue
 from rota.rules.wait_limits import STARTUP_GRACE, WaitLimits
@@ -236,7 +237,7 @@ def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Proble
     due = since_resume(
         [count for count in counts if count.state in (State.QUEUED, State.HELD)], resume_times(store, pauses, now)
     )
-    late = {count.queue for count in due if not rules.is_paused(count, paused) and rules.has_backlog(count.oldest, now)}
+    late = {count.queue for count in due if not is_paused(count, paused) and rules.has_backlog(count.oldest, now)}
     waiting = Counter[str]()
     for count in due:
         waiting[count.queue] += count.jobs if count.queue in late else 0

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
@@ -10,16 +11,21 @@ from msgspec import Struct
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
 from rota._utils.dataclass_view import like_dataclass
 from rota._utils.version import __version__
-from rota.admin.counts import unfinished_by_queue
+from rota.admin.counts import unfinished_by_queue, unfinished_counts
+from rota.admin.workers import describe_workers
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
-from rota.model import UNFINISHED, PauseRow, State, Unfinished, WorkerRow
+from rota.model import UNFINISHED, Filter, PauseRow, State, Unfinished, WorkerRow
 from rota.rules.options import check_name
-from rota.rules.pauses import pause_name, paused_task
+from rota.rules.pauses import ALL_QUEUES, EVERY, describe_pause, last_resume, pause_name, paused_task, resume_command
+from rota.rules.suggestions import did_you_mean
 from rota.rules.times import time_or_duration
 from rota.stores.base import Feature, Store, supports
+from rota.stores.previews import previews
 from rota.stores.shared.resumes import record_resume, resume_times
+from rota.tasks.app_protocol import App
 
+log = logging.getLogger("rota")
 _DUE = (State.QUEUED, State.HELD)
 
 
@@ -90,10 +96,16 @@ def build_queues(
     by_queue: dict[str, list[Unfinished]] = {name: [] for name in known}
     for each in unfinished:
         by_queue.setdefault(each.queue, []).append(each)
-    paused = {pause.queue: pause for pause in active_pauses(pauses, now)}
-    for name in (*paused, *(name for worker in workers for name in worker.queues or ())):
+    paused = active_pauses(pauses, now)
+    for name in (
+        *(each.queue for each in paused if each.queue != ALL_QUEUES),
+        *(name for worker in workers for name in worker.queues or ()),
+    ):
         by_queue.setdefault(name, [])
-    return [queue_of(name, by_queue[name], paused.get(name), now, (resumed or {}).get(name)) for name in sorted(by_queue)]
+    return [
+        queue_of(name, by_queue[name], queue_pause(name, paused, now), now, last_resume(name, resumed or {}) or None)
+        for name in sorted(by_queue)
+    ]
 
 
 def queue_of(
@@ -111,8 +123,14 @@ def queue_of(
 
 
 def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
-    """Return the pauses of queues that have not expired."""
+    """Return the pauses of queues that have not expired, that of all queues included."""
     return [pause for pause in pauses if paused_task(pause.queue) is None and (pause.until is None or pause.until > now)]
+
+
+def queue_pause(queue: str, pauses: Iterable[PauseRow], now: Micros) -> PauseRow | None:
+    """Return the pause that applies to a queue. Of its own and that of all queues, it is the one that ends last."""
+    found = active_pauses((pause for pause in pauses if pause.queue in (queue, ALL_QUEUES)), now)
+    return max(found, key=lambda pause: (pause.until is None, pause.until or 0, pause.queue == queue), default=None)
 
 
 def task_pauses(pauses: Iterable[PauseRow], now: Micros) -> dict[str, PauseRow]:
@@ -128,7 +146,7 @@ def pause(
     store: Store, queue: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
 ) -> None:
     """Pause a queue. Raises `ConfigError` for an invalid name, or if `until` is invalid or in the past."""
-    _pause(store, check_name("queue", queue), until, by, now)
+    _pause(store, ALL_QUEUES if queue == EVERY else check_name("queue", queue), until, by, now)
 
 
 def pause_task(
@@ -146,12 +164,61 @@ def resume_task(store: Store, task: str, now: Micros | None) -> bool:
     return store.resume(name, now)
 
 
-def pause_warning(workers: Iterable[WorkerRow], task: str) -> str | None:
-    """Return a warning if workers that can run the task may be too old to notice its pause."""
-    names = sorted(each.name for each in workers if task in each.tasks and each.version != __version__ and not each.crashed)
-    if not names:
+def describe_queue(queue: str) -> str:
+    """Return what a user's name for a queue stands for, for messages."""
+    return describe_pause(ALL_QUEUES if queue == EVERY else queue)
+
+
+def pause_warning(app: App, queue: str) -> str | None:
+    """Return a warning if the pause of a queue may not do what was meant."""
+    store = app.store
+    if queue == EVERY:
+        older = _older_workers(app)
+        remedy = "workers of Rota 0.3.0 or earlier ignore the pause of all queues, so pause each queue by name"
+        return f"{describe_workers(older)} will go on claiming jobs: {remedy}" if older else None
+    known = {task.options.queue for task in app.tasks.values()} | {task.queue for task in store.declarations()}
+    known.update(name for worker in store.workers() for name in worker.queues or ())
+    if queue in known or previews(store).find(Filter(UNFINISHED, queue), 1):
         return None
-    return f"workers with another version of Rota may ignore the pause ({', '.join(names[:5])}): pause the queue to be sure"
+    others = ", ".join(sorted(known.union(each.queue for each in store.unfinished()))) or "none"
+    return f"paused queue {queue!r}, but it has no unfinished jobs and no worker, task or app names it; known queues: {others}"
+
+
+def task_pause_warning(app: App, task: str) -> str | None:
+    """Return a warning if the pause of a task may not do what was meant."""
+    store = app.store
+    if older := [each for each in _older_workers(app) if task in each.tasks]:
+        names = ", ".join(sorted(each.name for each in older)[:5])
+        return f"workers with another version of Rota may ignore the pause ({names}): pause the queue to be sure"
+    known = {
+        *app.tasks,
+        *(each.name for each in store.declarations()),
+        *(name for each in store.workers() for name in each.tasks),
+    }
+    if task in known or previews(store).find(Filter(UNFINISHED, task=task), 1):
+        return None
+    known.update(each.task for each in unfinished_counts(store))
+    hint = f": to pause every task, pause the queue {EVERY!r}" if task == EVERY else did_you_mean(task, known)
+    return f"no job, worker or app names task {task!r}{hint}"
+
+
+def resume_warning(app: App, queue: str) -> str | None:
+    """Return a warning if a queue that was resumed is still paused with all others."""
+    if queue == EVERY or ALL_QUEUES not in app.store.paused(app.now()).queues:
+        return None
+    return f"queue {queue!r} stays paused, because every queue is: end that pause with {resume_command(ALL_QUEUES)}"
+
+
+def warn(warning: str | None) -> None:
+    if warning is not None:
+        log.warning("%s", warning)
+
+
+def _older_workers(app: App) -> list[WorkerRow]:
+    """Return the live workers that may not know every kind of pause. One that takes requests does."""
+    now = app.now() or app.store.vitals().now
+    live = (each for each in app.store.workers() if each.lease_until > now and each.claims and not each.crashed)
+    return [each for each in live if not each.takes_requests and each.version != __version__]
 
 
 def _pause(
@@ -172,8 +239,11 @@ def _pause(
 
 def resume(store: Store, queue: str, now: Micros | None) -> bool:
     """Resume a queue, and return whether it was paused. Raises `ConfigError` for an invalid name."""
-    record_resume(store, check_name("queue", queue), now)
-    return store.resume(queue, now)
+    was_paused = False
+    for name in (ALL_QUEUES, EVERY) if queue == EVERY else (check_name("queue", queue),):  # earlier releases stored `EVERY`
+        record_resume(store, name, now)
+        was_paused |= store.resume(name, now)
+    return was_paused
 
 
 def _future_timestamp(until: datetime, store: Store, now: Micros | None) -> Micros:

@@ -177,6 +177,9 @@ def worker_record(row: WorkerRow) -> Record:
         "lease_until": iso_timestamp(row.lease_until),
         "trouble": row.trouble,
         "fault": row.reported_fault,
+        "takes_requests": row.takes_requests,
+        "request": row.request,
+        "quiet": row.quiet,
     }
 
 

@@ -11,7 +11,8 @@ from rota.admin.calls import running_jobs
 from rota.admin.counts import unfinished_counts
 from rota.admin.crashes import is_alone
 from rota.model import Count, Filter, State, WorkerRow
-from rota.rules.health import is_paused, since_resume
+from rota.rules.health import since_resume
+from rota.rules.pauses import is_paused
 from rota.rules.stalls import STALLED_AFTER, Stall, overdue_counts, suspects
 from rota.stores.base import Store
 from rota.stores.fallback import extended

@@ -26,6 +26,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
+from rota.model.states import WorkerRequest
 from rota.rules.job_logs import LogMode, check_mode
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.options import (
@@ -840,6 +841,52 @@ class Rota:
 
     aworkers = async_variant(workers)
 
+    def quiet_workers(
+        self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
+    ) -> list[WorkerRow]:
+        """Ask the live workers with this name or id, or all with `"*"`, to claim no more jobs. Return those workers.
+
+        A worker obeys with its next heartbeat. It releases its prefetched jobs, and its running jobs finish undisturbed.
+        With `wait`, this returns when they have finished, or raises `WaitTimeout` after `timeout`. It raises `RotaError` if a
+        worker loses its lease or is resumed meanwhile.
+
+        Raises `ConfigError` for an unknown name. If a worker takes no requests, such as one of Rota 0.3.0, this asks the others
+        and raises `NotSupported` without waiting.
+
+        >>> with Rota("memory://") as app:
+        ...     app.quiet_workers("*", wait=True, timeout="10m")
+        []
+        """
+        return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
+
+    def resume_workers(
+        self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
+    ) -> list[WorkerRow]:
+        """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
+        return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
+
+    def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
+        """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
+        return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
+
+    async def aquiet_workers(
+        self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
+    ) -> list[WorkerRow]:
+        """Async variant of `quiet_workers`."""
+        return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
+
+    async def aresume_workers(
+        self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
+    ) -> list[WorkerRow]:
+        """Async variant of `resume_workers`."""
+        return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
+
+    async def astop_workers(
+        self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
+    ) -> list[WorkerRow]:
+        """Async variant of `stop_workers`."""
+        return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
+
     def explain(self, id: str) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
         return self.get(id).explain()
@@ -1069,21 +1116,30 @@ class Rota:
     aedit_all = async_variant(edit_all)
 
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
-        """Pause a queue until a `datetime`, for a duration, or until `resume` is called.
+        """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.
 
         Running jobs continue and new jobs can be enqueued, but due jobs wait: none is claimed after this returns. With a
         custom store, claims can continue for about a second. `run_one`, `drain` and embedded workers honour it too.
 
-        A pause expires by the store's clock. A queue can be paused before it has jobs. `by` records who paused it. A second
-        pause replaces the first. Raises `ConfigError` if `until` is in the past.
+        A pause expires by the store's clock. `by` records who paused it. A second pause replaces the first. Raises
+        `ConfigError` if `until` is in the past.
+
+        A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
+        later. Workers of Rota 0.3.0 ignore it, and a warning names them.
         """
         admin.queues.pause(self.store, queue, until, by, self.now())
+        admin.queues.warn(admin.queues.pause_warning(self, queue))
 
     apause = async_variant(pause)
 
     def resume(self, queue: str) -> bool:
-        """Resume a queue and return whether it was paused. Idle workers are woken immediately."""
-        return admin.queues.resume(self.store, queue, self.now())
+        """Resume a queue and return whether it was paused. Idle workers are woken immediately.
+
+        `"*"` ends the pause of all queues, but not those of single ones. Until then, a resumed queue stays paused.
+        """
+        was_paused = admin.queues.resume(self.store, queue, self.now())
+        admin.queues.warn(admin.queues.resume_warning(self, queue))
+        return was_paused
 
     aresume = async_variant(resume)
 
@@ -1097,7 +1153,8 @@ class Rota:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self.store, schedule_edits.task_name(task), until, by, self.now())
+        admin.queues.pause_task(self.store, name := schedule_edits.task_name(task), until, by, self.now())
+        admin.queues.warn(admin.queues.task_pause_warning(self, name))
 
     apause_task = async_variant(pause_task)
 

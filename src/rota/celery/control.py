@@ -266,7 +266,7 @@ _COMMANDS: dict[str, Callable[[Control, Mapping[str, Any]], Reply]] = {
 }
 _ASKED: dict[str, Reply | None] = {
     "registered": _registered,
-    "active_queues": lambda worker: [{"name": name} for name in worker.queues or ()],
+    "active_queues": lambda worker: [{"name": name} for name in worker.queues or () if not worker.quiet],
     "stats": _stats,
     **dict.fromkeys(("conf", "report", "clock")),
 }

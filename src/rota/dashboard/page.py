@@ -24,7 +24,7 @@ from rota.admin.audit import Recorder, describe_change, record
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
 from rota.admin.jobs import BATCH_SIZE
-from rota.admin.queues import task_pauses
+from rota.admin.queues import queue_pause, task_pauses
 from rota.admin.schedules import timing_in_words
 from rota.app import Rota
 from rota.codec.text import clean, one_line
@@ -36,6 +36,7 @@ from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE
 from rota.rules.options import NAME_LIMIT
+from rota.rules.pauses import ALL_QUEUES
 from rota.rules.prefetch import is_starting
 from rota.rules.wait_limits import WaitLimits
 from rota.stores.base import Feature, Store, supports
@@ -225,6 +226,10 @@ class Page(BasePage):
         totals[""] = totals.total()
         totals["retrying"] = sum(queue in (None, job.queue) and task in (None, job.task) for job in self.retrying)
         return totals
+
+    @cached_property
+    def pause_of_all(self) -> PauseRow | None:
+        return queue_pause(ALL_QUEUES, self.store.pauses(), self.now)
 
     @cached_property
     def paused_tasks(self) -> dict[str, PauseRow]:

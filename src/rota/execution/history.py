@@ -39,6 +39,7 @@ from rota.model import (
 from rota.model.jobs import EXPIRED
 from rota.model.workers import ResourceUsage
 from rota.rules.history import MINUTE, OTHER, PENDING, VERSION, Batch, depths_of, floor
+from rota.rules.pauses import last_resume
 from rota.rules.series import RESUMED
 from rota.stores.base import HistoryStore, Store
 from rota.stores.shared.declarations import declaration_row
@@ -256,7 +257,7 @@ class HistoryRecorder:
             del self._unsent[oldest]
 
     def _waits(self, queue: str, starts: list[int], dues: list[Micros]) -> Iterable[Micros]:
-        offset, resumed = self._offset, self._resumed.get(queue)
+        offset, resumed = self._offset, last_resume(queue, self._resumed) or None
         if resumed is not None and dues and min(dues) < resumed:
             # The second of tolerance is for the error of the offset. Jobs that started earlier ran before the pause.
             earliest = resumed - offset - SECOND

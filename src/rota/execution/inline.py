@@ -46,7 +46,7 @@ from rota.model import (
 )
 from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
-from rota.rules.pauses import paused_tasks
+from rota.rules.pauses import ALL_QUEUES, paused_tasks
 from rota.rules.retry import Polynomial
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
@@ -309,6 +309,8 @@ def _run_job(
 def _claim_next(config: InlineConfig, worker: str) -> tuple[Claimed, Permits] | None:
     """Claim the first due job of the queues that are not paused. Return it with its permits."""
     paused = config.store.paused(config.clocks.due()).queues
+    if ALL_QUEUES in paused:
+        return None
 
     def request(names: tuple[str, ...]) -> ClaimRequest:
         return ClaimRequest(

@@ -16,6 +16,7 @@ from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
 from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind, Severity
 from rota.rules.history import OTHER
+from rota.rules.pauses import is_queue_paused
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
 
@@ -57,9 +58,10 @@ def _queues(snapshot: Snapshot) -> Iterator[Metric]:
     loads = queue_loads(snapshot)
     by_state = {(queue, state.value): load.states[state] for queue, load in loads.items() for state in sorted(UNFINISHED)}
     yield _gauge("rota_jobs", "Unfinished jobs.", ["queue", "state"], by_state)
-    serving_all = sum(worker.queues is None for worker in snapshot.workers)
-    serving = Counter(queue for worker in snapshot.workers for queue in set(worker.queues or ()))
-    serving.subtract(queue for worker in snapshot.workers if worker.queues is None for queue in worker.excluded)
+    claiming = [worker for worker in snapshot.workers if not worker.quiet]
+    serving_all = sum(worker.queues is None for worker in claiming)
+    serving = Counter(queue for worker in claiming for queue in set(worker.queues or ()))
+    serving.subtract(queue for worker in claiming if worker.queues is None for queue in worker.excluded)
     yield _gauge(
         "rota_queue_wait_seconds",
         "How long the oldest due job has waited; 0 while the queue is paused.",
@@ -72,7 +74,7 @@ def _queues(snapshot: Snapshot) -> Iterator[Metric]:
         ["queue"],
         {(queue,): load.demand for queue, load in loads.items()},
     )
-    paused = {(queue,): int(queue in snapshot.paused) for queue in loads}
+    paused = {(queue,): int(is_queue_paused(queue, snapshot.paused)) for queue in loads}
     yield _gauge("rota_queue_paused", "Whether the queue is paused.", ["queue"], paused)
     workers = {(queue,): serving_all + serving[queue] for queue in loads}
     yield _gauge("rota_queue_workers", "Live workers that serve the queue.", ["queue"], workers)
@@ -99,8 +101,8 @@ def _signals(snapshot: Snapshot) -> Iterator[Metric]:
 
 def _deployment(snapshot: Snapshot) -> Iterator[Metric]:
     yield GaugeMetricFamily("rota_workers", "Live workers.", len(snapshot.workers))
-    slots = sum(worker.concurrency for worker in snapshot.workers)
-    yield GaugeMetricFamily("rota_worker_slots", "The total concurrency of the live workers.", slots)
+    slots = sum(worker.concurrency for worker in snapshot.workers if not worker.quiet)
+    yield GaugeMetricFamily("rota_worker_slots", "The total concurrency of the live workers that are not quiet.", slots)
     if snapshot.held_by_limit is not None:
         held = {(name,): jobs for name, jobs in sorted(snapshot.held_by_limit.items())}
         yield _gauge("rota_limit_held_jobs", "Jobs that a limit holds, across its partitions.", ["limit"], held)

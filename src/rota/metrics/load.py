@@ -12,7 +12,7 @@ from rota._utils.clock import Micros
 from rota.metrics.snapshot import Snapshot
 from rota.model import State
 from rota.model.queries import UnfinishedCount
-from rota.rules.pauses import pause_name
+from rota.rules.pauses import ALL_QUEUES, is_queue_paused, last_resume, pause_name
 
 MAX_NAMES = 500
 """The most queues, and the most pairs of queue and task, that get series of their own."""
@@ -38,10 +38,12 @@ class Load:
         self.states[count.state] += count.jobs
         waiting = count.jobs if count.state in (State.QUEUED, State.HELD) else count.overdue
         self.waiting += waiting
-        if count.queue in snapshot.paused or count.task in snapshot.paused_tasks:
+        if is_queue_paused(count.queue, snapshot.paused) or count.task in snapshot.paused_tasks:
             return
         if waiting:
-            since = max(count.oldest, snapshot.resumed.get(count.queue, 0), snapshot.resumed.get(pause_name(count.task), 0))
+            since = max(
+                count.oldest, last_resume(count.queue, snapshot.resumed), snapshot.resumed.get(pause_name(count.task), 0)
+            )
             self.wait = max(self.wait, snapshot.now - since)
         if count.state is not State.HELD:
             self.demand += count.jobs if count.state is State.RUNNING else waiting
@@ -53,7 +55,7 @@ def queue_loads(snapshot: Snapshot) -> dict[str, Load]:
         (queue for queue, _ in snapshot.declared),
         (queue for worker in snapshot.workers for queue in worker.queues or ()),
         snapshot.due_schedules,
-        snapshot.paused,
+        snapshot.paused - {ALL_QUEUES},
         (count.queue for count in snapshot.counts),
         (total.queue for total in snapshot.totals or ()),
     )
@@ -65,11 +67,13 @@ def queue_loads(snapshot: Snapshot) -> dict[str, Load]:
     for count in snapshot.counts:
         load_of(count.queue).add(count, snapshot)
     for queue, schedules in snapshot.due_schedules.items():
-        if queue not in snapshot.paused:
+        if not is_queue_paused(queue, snapshot.paused):
             load_of(queue).demand += schedules
     for count in snapshot.counts:
         # More workers cannot start held jobs sooner, but without any worker they never start.
-        if count.state is State.HELD and count.queue not in snapshot.paused and count.task not in snapshot.paused_tasks:
+        if count.state is State.HELD and not (
+            is_queue_paused(count.queue, snapshot.paused) or count.task in snapshot.paused_tasks
+        ):
             load = load_of(count.queue)
             load.demand = max(load.demand, 1)
     return loads

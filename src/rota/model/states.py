@@ -97,6 +97,14 @@ TRANSITIONS: Mapping[Transition, Mapping[State, frozenset[State]]] = {
 """
 
 
+class WorkerRequest(StrEnum):
+    """What an operator asks of a running worker. Later releases may add values."""
+
+    QUIET = "quiet"
+    RESUME = "resume"
+    STOP = "stop"
+
+
 class Fault(StrEnum):
     """What a running worker fails to do. Later releases may add values."""
 

@@ -11,7 +11,7 @@ from rota._utils.dataclass_view import like_dataclass
 from rota.model.legacy_causes import fault_in
 from rota.model.limits import Charge, FastClaim, Handover, Permits, PlainOnly, Reserved
 from rota.model.outcomes import Outcome
-from rota.model.states import Fault, State
+from rota.model.states import Fault, State, WorkerRequest
 
 
 class AdmissionResult(Struct, frozen=True):
@@ -63,6 +63,32 @@ class WorkerRow(Struct, frozen=True):
     """The `Fault` that this row reports about the running worker of the same name. `trouble` then has the error."""
     retentions: dict[str, dict[State, Micros]] = {}
     """The retentions of those of its tasks that declare one."""
+    takes_requests: bool = False
+    """Whether it can be asked to be quiet, to resume and to stop."""
+    request: str | None = None
+    """The last such request: `quiet`, `resume` or `stop`. The worker reads it with its next heartbeat."""
+    quiet: bool = False
+    """Whether it has stopped claiming until it is resumed."""
+
+    @property
+    def claims(self) -> bool:
+        """Whether it claims jobs from any queue."""
+        return not self.quiet and self.queues != []
+
+    @property
+    def stopping(self) -> bool:
+        """Whether it is shutting down, or has been asked to."""
+        return self.queues == [] or self.request == WorkerRequest.STOP
+
+    @property
+    def pending_request(self) -> str | None:
+        """The request that it has yet to carry out."""
+        return None if self.request == (WorkerRequest.QUIET if self.quiet else WorkerRequest.RESUME) else self.request
+
+    @property
+    def will_be_quiet(self) -> bool:
+        """Whether it is quiet once it has read the last request."""
+        return self.quiet if self.request is None else self.request == WorkerRequest.QUIET
 
     @property
     def reported_fault(self) -> str | None:
@@ -96,6 +122,10 @@ class WorkerRow(Struct, frozen=True):
 
     def serves(self, queue: str) -> bool:
         """Return whether the worker claims jobs from this queue."""
+        return not self.quiet and self.has_queue(queue)
+
+    def has_queue(self, queue: str) -> bool:
+        """Return whether the worker serves this queue, or would if it were not quiet."""
         return queue not in self.excluded if self.queues is None else queue in self.queues
 
     def version_of(self, task: str) -> int:
@@ -294,6 +324,8 @@ class HeartbeatResult(Struct, frozen=True):
     """The reported jobs that no longer belong to this worker."""
     cancelled: frozenset[str] = frozenset()
     """The reported jobs whose cancellation was requested."""
+    request: str | None = None
+    """As in `WorkerRow`."""
 
 
 class Lost(Struct, frozen=True):

@@ -15,6 +15,7 @@ from rota.model.batches import group_in
 from rota.model.calls import Call
 from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits, timeout_of
+from rota.rules.health import unserved_remedy
 from rota.rules.limit_status import LimitStatus
 from rota.rules.occupancy import Occupancy, able_workers, occupancy_sentences
 from rota.rules.pauses import describe_pause, resume_command
@@ -329,7 +330,7 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
         return "No worker is alive: start one with rota worker."
     serving = [worker for worker in live if worker.serves(job.queue)]
     if not serving:
-        return f"No live worker serves queue {job.queue!r}: start one with --queues {quote(job.queue)}."
+        return f"No live worker serves queue {job.queue!r}: {unserved_remedy(job.queue, live)}."
     if not any(job.task in worker.tasks for worker in serving):
         return f"No live worker of its queue knows task {job.task!r}: deploy its code, or delete the job."
     if is_newer(job, highest := highest_version(job.queue, job.task, [each for each in serving if not each.crashed]) or 1):

@@ -12,9 +12,10 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import Activity, Count, JobRow, State
 from rota.model.batches import group_in
-from rota.rules.health import Problem, ProblemKind, Severity, is_paused
+from rota.rules.health import Problem, ProblemKind, Severity
 from rota.rules.occupancy import Occupancy, occupants, remedy
 from rota.rules.options import timeout_in
+from rota.rules.pauses import is_paused
 from rota.rules.phrases import format_duration, format_runtime
 
 GRACE: Micros = 60 * SECOND

@@ -31,7 +31,7 @@ from rota.model import (
 )
 from rota.model.queries import VersionCount
 from rota.model.schedules import Declaration, ScheduleKey
-from rota.rules.pauses import describe_pause, pause_name, paused_task, resume_command
+from rota.rules.pauses import ALL_QUEUES, describe_pause, is_paused, last_resume, pause_name, paused_task, resume_command
 from rota.rules.schedules import overdue
 from rota.rules.stalls import Stall
 from rota.rules.versions import highest_version
@@ -408,15 +408,10 @@ def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
     return [count for count in counts if count.state in _DUE or (count.state is State.SCHEDULED and count.oldest <= now)]
 
 
-def is_paused(count: Count | VersionCount, paused: Container[str]) -> bool:
-    """Return whether the queue or the task of these jobs is among the names of pauses."""
-    return count.queue in paused or pause_name(count.task) in paused
-
-
 def since_resume(counts: Sequence[Count], resumed: Mapping[str, Micros]) -> list[Count]:
     """Return the counts with `oldest` as the start of the wait: no earlier than when its queue or task was `resumed`."""
     return [
-        replace(count, oldest=max(count.oldest, resumed.get(count.queue, 0), resumed.get(pause_name(count.task), 0)))
+        replace(count, oldest=max(count.oldest, last_resume(count.queue, resumed), resumed.get(pause_name(count.task), 0)))
         for count in counts
     ]
 
@@ -519,13 +514,20 @@ def _unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow], limits
     return [
         Problem(
             ProblemKind.UNSERVED_QUEUE,
-            f"no live worker serves queue {queue!r}: start one with --queues {quote(queue)}",
+            f"no live worker serves queue {queue!r}: {unserved_remedy(queue, live)}",
             number,
             queue=queue,
             severity=Severity.of(outage=queue in late),
         )
         for queue, number in sorted(jobs.items())
     ]
+
+
+def unserved_remedy(queue: str, live: Sequence[WorkerRow]) -> str:
+    """Return what to do about a queue that none of these workers serves."""
+    start = f"start one with --queues {quote(queue)}"
+    quiet = min((each.name for each in live if each.quiet and each.has_queue(queue)), default=None)
+    return start if quiet is None else f"resume a quiet one with rota workers resume {quote(quiet)}, or {start}"
 
 
 def _unknown_tasks(unfinished: Sequence[Count], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
@@ -673,7 +675,7 @@ def _long_pauses(pauses: Iterable[PauseRow], waiting: Sequence[Count], max_pause
             )
             jobs = sum(count.jobs for count in waiting if is_paused(count, [pause.queue]))
             task = paused_task(pause.queue)
-            queue = pause.queue if task is None else None
+            queue = pause.queue if task is None and pause.queue != ALL_QUEUES else None
             found.append(Problem(ProblemKind.PAUSED, text, jobs, task=task, queue=queue, severity=Severity.of(outage=jobs > 0)))
     return found
 

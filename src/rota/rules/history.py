@@ -13,6 +13,7 @@ from msgspec.structs import astuple, replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Activity, Depth, HistoryRange, State, Unfinished
+from rota.rules.pauses import is_queue_paused, last_resume
 from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, WORKERS
 
 MINUTE: Micros = 60 * SECOND
@@ -192,7 +193,9 @@ def depths_of(
         if each.state is State.RUNNING:
             depth = Depth(running=each.jobs)
         else:
-            wait = 0 if each.queue in paused else max(0, now - max(each.oldest, resumed.get(each.queue, each.oldest)))
+            wait = (
+                0 if is_queue_paused(each.queue, paused) else max(0, now - max(each.oldest, last_resume(each.queue, resumed)))
+            )
             depth = Depth(0, 0, each.jobs, wait) if each.state is State.SCHEDULED else Depth(each.jobs, 0, 0, wait)
         # A name with invalid UTF-8, which only another program can write, could not be stored.
         parts.setdefault(each.queue.encode(errors="replace").decode(), []).append(depth)

@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Count, JobRow, State, WorkerRow
-from rota.rules.health import is_paused
+from rota.rules.pauses import is_paused
 from rota.rules.phrases import format_duration, format_jobs
 from rota.rules.queue_choice import write_queues
 

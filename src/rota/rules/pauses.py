@@ -1,11 +1,44 @@
-"""Pauses of tasks. They are stored among the pauses of queues, under names that no queue can have."""
+"""Pauses of tasks and of all queues. They are stored among the pauses of queues, under names that no queue can have."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable, Mapping
 from shlex import quote
+from typing import Protocol
 
+EVERY = "*"
+"""What users pass for all queues, or all workers."""
+ALL_QUEUES = "\x1fall queues"
+"""The name of the pause of all queues. Earlier releases stored `EVERY` without effect, and such a row must not gain one.
+
+Postgres's fragment `all_queues` and `unpaused` in Lua repeat it.
+"""
 _PREFIX = "\x1ftask "
+
+
+class Jobs(Protocol):
+    """A job, or a count of jobs."""
+
+    @property
+    def queue(self) -> str: ...
+
+    @property
+    def task(self) -> str: ...
+
+
+def is_queue_paused(queue: str, paused: Container[str]) -> bool:
+    """Return whether one of the pauses with these names applies to the queue."""
+    return queue in paused or ALL_QUEUES in paused
+
+
+def is_paused(jobs: Jobs, paused: Container[str]) -> bool:
+    """Return whether one of the pauses with these names applies to the queue or the task of these jobs."""
+    return is_queue_paused(jobs.queue, paused) or pause_name(jobs.task) in paused
+
+
+def last_resume(queue: str, resumed: Mapping[str, int]) -> int:
+    """Return when the last pause that applied to the queue ended, or zero."""
+    return max(resumed.get(queue, 0), resumed.get(ALL_QUEUES, 0))
 
 
 def pause_name(task: str) -> str:
@@ -29,9 +62,11 @@ def paused_tasks(names: Iterable[str]) -> tuple[str, ...]:
 
 def describe_pause(name: str) -> str:
     """Return what a pause applies to, for messages."""
+    if name == ALL_QUEUES:
+        return "every queue"
     return f"queue {name!r}" if (task := paused_task(name)) is None else f"task {task!r}"
 
 
 def resume_command(name: str) -> str:
-    task = paused_task(name)
-    return f"rota queues resume {quote(name)}" if task is None else f"rota tasks resume {quote(task)}"
+    task, queue = paused_task(name), EVERY if name == ALL_QUEUES else name
+    return f"rota queues resume {quote(queue)}" if task is None else f"rota tasks resume {quote(task)}"

@@ -61,6 +61,7 @@ A new method belongs here only if it is a read that a released feature makes: a 
 
 _REFUSALS = {
     "signal": "the store {url} does not support signals, streams and gathers that end early: use SQLite, Postgres or Redis",
+    "ask_workers": "the store {url} does not support requests to workers: send them SIGTERM, or use SQLite, Postgres or Redis",
     "claim_items": "the store {url} does not support batches: use SQLite, Postgres or Redis",
     "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
     "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",

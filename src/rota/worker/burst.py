@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from rota._utils.clock import Micros, monotonic
 from rota.admin.counts import unfinished_counts
 from rota.model import Promoted, State
+from rota.rules.pauses import is_queue_paused
 from rota.stores.base import Store
 
 log = logging.getLogger("rota")
@@ -65,7 +66,7 @@ class Burst:
             jobs = {(row.queue, row.state) for row in unfinished_counts(store) if row.task not in skipped.get(row.queue, ())}
         else:
             jobs = {(row.queue, row.state) for row in store.unfinished()}
-        served = {state for queue, state in jobs if queue not in paused and self._serves(queue)}
+        served = {state for queue, state in jobs if not is_queue_paused(queue, paused) and self._serves(queue)}
         return served & {State.QUEUED, State.HELD}
 
     def _enter(self, state: str) -> None:

@@ -1,7 +1,7 @@
 """The heartbeat thread, which renews the worker's lease on its own connection so that a busy job cannot lose it.
 
-Each heartbeat reports job progress and learns which jobs to stop. The thread also rescues the jobs of workers whose lease
-expired, and handles jobs held or started under other versions' limits.
+Each heartbeat reports job progress and learns which jobs to stop and what an operator requests. The thread also rescues the
+jobs of workers whose lease expired, and handles jobs held or started under other versions' limits.
 """
 
 from __future__ import annotations
@@ -9,6 +9,8 @@ from __future__ import annotations
 import logging
 from collections import deque
 from collections.abc import Callable, Sequence
+
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, monotonic
 from rota.codec import kind_and_message, message_of
@@ -40,7 +42,10 @@ from rota.worker.waiting import WaitingSlots
 
 log = logging.getLogger("rota")
 _BUSY_INTERVAL = 1.0
-"""Seconds between heartbeats while jobs run. This is roughly the latency of cancellation and progress updates."""
+"""Seconds between heartbeats while jobs run or the worker is quiet.
+
+This is roughly the latency of cancellation and progress updates.
+"""
 _RETIRE_AFTER = 1.0
 """Seconds into a shutdown after which the store learns of it. Most shutdowns are over by then."""
 _BLOCKED_AFTER = 3.0
@@ -67,6 +72,7 @@ class Heartbeat:
         maintenance: Sequence[PermitBackfill | StaleHolds],
         history: HistoryRecorder | None = None,
         outcomes: OutcomeWatch | None = None,
+        obey: Callable[[str], None] = lambda _request: None,
     ) -> None:
         self._app = app
         self._store = store
@@ -78,6 +84,7 @@ class Heartbeat:
         self._relay = HookRelay(store, app.hooks, app.tasks, app.now)
         self._history = history
         self._outcomes = outcomes
+        self._obey = obey
         self._notify = notify
         self._fail = fail
         self._shut_out = shut_out
@@ -158,9 +165,13 @@ class Heartbeat:
             self._rescue_at = now
             self._dead.popleft()
         rescue = now >= self._rescue_at
-        if rescue or now >= self._next_heartbeat_at or self._slots.in_flight or self._registration.needs_rejoin:
+        registration = self._registration
+        if rescue or now >= self._next_heartbeat_at or self._slots.in_flight or registration.needs_rejoin or registration.quiet:
             self._send_heartbeat()
             self._next_heartbeat_at = now + self._interval
+        if (quiet := registration.quiet) != registration.row.quiet:
+            extended(self._store).set_quiet(registration.id, quiet)
+            registration.row = replace(registration.row, quiet=quiet)
         if now - self._registration.stopped_claiming_at >= _RETIRE_AFTER:
             self._retire()
         if self._outcomes is not None:
@@ -205,6 +216,8 @@ class Heartbeat:
         if result.alive:
             self._stop_attempts([attempt for attempt, _ in reported], result)
             self._registration.renewed_at = before  # only now, so that no job starts that another worker has taken
+            if result.request is not None:
+                self._obey(result.request)
         else:
             self._rejoin(worker)
 

@@ -56,6 +56,8 @@ class Registration:
         self.renewed_at = 0.0
         """When the lease was last renewed, from `monotonic`."""
         self.stopped_claiming_at = math.inf
+        self.quiet = False
+        """Whether the worker claims nothing, on request. The row has what the store was last told."""
 
     def stop_claiming(self) -> None:
         """Record that a shutdown has begun. Any thread may call this."""
@@ -67,7 +69,7 @@ class Registration:
 
     def new_row(self) -> WorkerRow:
         """Return a copy of the row with a new id. Join the store with it, then `activate` it."""
-        return msgspec.structs.replace(self.row, id=primitives.worker_id())
+        return msgspec.structs.replace(self.row, id=primitives.worker_id(), quiet=self.quiet)
 
     def activate(self, row: WorkerRow, joined_at: float = -math.inf) -> None:
         """Use this row. Its lease counts from `joined_at`, when the request to join was sent: the reply may have been slow."""

@@ -179,6 +179,12 @@ class Slots:
             count = len(self._waiting) if last is None else min(last, len(self._waiting))
             return [self._waiting.pop() for _ in range(count)][::-1]
 
+    def take_unstarted(self) -> list[Attempt]:
+        """Like `take_waiting`, with the attempts that wait for their start time."""
+        with self._lock:
+            attempts, self._waiting, self._deferred = [*self._waiting, *self._deferred], deque(), set()
+        return attempts
+
     def take_waiting_in(self, queues: frozenset[str], tasks: tuple[str, ...] = ()) -> list[Attempt]:
         """Remove and return the waiting attempts of these queues or tasks. They stay in flight."""
         if not (queues or tasks) or not self._waiting:

@@ -7,6 +7,7 @@ import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import Context
+from shlex import quote
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -53,6 +54,8 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
             try:
                 declare(store, app.tasks.values(), app.now())
                 _begin_starts(app, store, registration)
+                able = implements(store, "ask_workers")
+                registration.activate(replace(registration.row, takes_requests=able, quiet=registration.quiet))
                 limit_changes = _begin_limit_changes(app, store)
                 before = monotonic()
                 store.join(registration.row, app.now())
@@ -114,6 +117,10 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )
+    if row.quiet:
+        log.warning(
+            "this worker is quiet like the one that it replaces: resume it with rota workers resume %s", quote(row.name)
+        )
     for warning in _warnings(app, store, row, weights):
         log.warning("%s", warning)
 

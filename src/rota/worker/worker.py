@@ -33,6 +33,7 @@ from rota.execution.rescuer import Rescuer
 from rota.execution.starts import check_store
 from rota.execution.versions import task_versions
 from rota.model import Rotation, WorkerRow
+from rota.model.states import WorkerRequest
 from rota.rules.options import MAX_INT32
 from rota.rules.queue_choice import QueuesOption, choose_queues
 from rota.rules.settings import check_lease
@@ -176,6 +177,9 @@ class Worker(Generic[AppT]):
         self._rerun_guard = RerunGuard(app, self.stop)
         self._ended = primitives.event()
         self._on_end: Callable[[], None] = lambda: None
+        self._on_request: Callable[[str], None] = lambda _request: None
+        """Tells a supervisor or restarter of a request, before the worker obeys it."""
+        self._dismissed = False
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
         self._outcomes: OutcomeWatch | None = None
@@ -188,7 +192,7 @@ class Worker(Generic[AppT]):
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = primitives.wakeup()  # wakes the main thread in `run`
-        serves = self._registration.row.serves
+        serves = self._registration.row.has_queue
         self.burst = Burst(serves, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
         self.liveness: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
@@ -291,6 +295,26 @@ class Worker(Generic[AppT]):
         if self._started:
             self._watchdog.begin(handback_in)
 
+    def _obey(self, request: str) -> None:
+        """Carry out an operator's request, unless that is done or it is unknown. Every heartbeat repeats the last one."""
+        change = WorkerRequest.RESUME if self._registration.quiet else WorkerRequest.QUIET
+        if self._dismissed or request not in (change, WorkerRequest.STOP):
+            return
+        self._on_request(request)
+        with suppress(Exception):  # a logging failure must not prevent it
+            log.info("an operator has sent the request %r", request)
+        if request == WorkerRequest.STOP:
+            self._dismissed = True
+            self.request_stop(self.shutdown_timeout)
+        else:
+            self._set_quiet(request == WorkerRequest.QUIET)
+
+    def _set_quiet(self, quiet: bool) -> None:
+        """Stop claiming without disturbing the running jobs, or claim again. Any thread may call this, even before `start`."""
+        self._registration.quiet = quiet
+        if self._dispatcher is not None:
+            self._dispatcher.notify()
+
     def expire_worker(self, worker: str) -> None:
         """Rescue, within a second, the jobs of another worker whose process is known to have exited.
 
@@ -331,7 +355,7 @@ class Worker(Generic[AppT]):
             return Health(False, "the dispatcher or heartbeat thread is hung")
         if not (dispatcher.connected and heartbeat.connected) or self._registration.lease_expired:
             return Health(True, "the store is unavailable")
-        return Health()
+        return Health(True, "quiet") if self._registration.quiet else Health()
 
     def report_crash(self, trouble: str) -> None:
         """Record in this worker's row why its predecessor crashed. Call it before starting the worker."""
@@ -427,6 +451,7 @@ class Worker(Generic[AppT]):
             limit_changes,
             dispatcher.history,
             self._outcomes,
+            self._obey,
         )
         if channel is not None:
             dispatcher.use_channel(channel)

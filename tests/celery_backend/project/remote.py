@@ -109,6 +109,22 @@ def test_shutdown_is_warm_and_only_for_the_addressed_worker(worker):
     assert get(total.delay([1])) == 1
 
 
+def test_rota_quiets_resumes_and_stops_the_worker(worker):
+    def ask(request):
+        command = ["workers", request, "three@mill", "--wait", "--url", app.conf.broker_url.removeprefix("rota+")]
+        subprocess.run([sys.executable, "-m", "rota", *command], check=True, timeout=90)
+
+    with working("three@mill", "three") as other:
+        ask("quiet")
+        result = total.apply_async([[1]], queue="three")
+        assert (app.control.inspect(["three@mill"]).active_queues(), result.state) == ({"three@mill": []}, "PENDING")
+        ask("resume")
+        assert get(result) == 1
+        ask("quiet")
+        ask("stop")
+        assert other.wait(60) == 0
+
+
 @pytest.mark.skipif(not hasattr(beat, "BeatPidbox"), reason="it is new in Celery 5.7")
 def test_beat_replies_to_a_ping():
     service = beat.Service(app, 0.1, scheduler_cls="celery.beat:Scheduler", remote_control=True, hostname="clock@mill")

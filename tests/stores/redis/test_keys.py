@@ -36,6 +36,7 @@ OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
 OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
 OF_WORKERS = (
     r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|worker_retentions|"
+    r"worker_takes_requests|worker_requests|quiet_workers|"
     r"leases|sleepers|offers|strangers|running:.*"
 )
 OF_OPERATORS = r"version|tasks|declared|task_expiry|task_retention|pruning|limits|key_sizes|pauses|history:.*"

@@ -9,6 +9,8 @@ import click
 
 from rota._utils.clock import Micros, to_datetime
 from rota._utils.formats import elapsed
+from rota.admin import queues as admin
+from rota.admin.counts import unfinished_by_queue
 from rota.admin.queues import Queue
 from rota.admin.records import queue_record
 from rota.app import Rota
@@ -19,7 +21,8 @@ from rota.cli.output.humanize import state_cells
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration, timestamp
-from rota.model import UNFINISHED, State
+from rota.model import State
+from rota.rules.pauses import ALL_QUEUES, EVERY, resume_command
 
 
 @click.group(invoke_without_command=True, short_help="List queues; pause and resume them.", subcommand_metavar="[COMMAND]")
@@ -44,11 +47,14 @@ def queues(ctx: click.Context, as_json: bool) -> None:
     found = app.queues()
     if as_json:
         write_json({"queues": [queue_record(queue) for queue in found]})
-    elif not found:
-        echo("no queues")
-    else:
-        now = current_time(app)
+        return
+    now = current_time(app)
+    if found:
         write_table(queue_columns(found), [queue_cells(queue, now) for queue in found])
+    else:
+        echo("no queues")
+    if ALL_QUEUES in app.store.paused(now).queues:
+        echo(f"every queue is paused, new ones too: end that with {resume_command(ALL_QUEUES)}")
 
 
 @queues.command("pause", short_help="Stop workers from taking jobs from a queue.")
@@ -63,32 +69,27 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
     """Pause queue NAME on all workers until it is resumed. The pause lasts across restarts and deploys.
 
     Running jobs continue, and new jobs can still be enqueued. Workers notice within about a second. Pausing a paused queue
-    replaces its end time.
+    replaces its end time. The name '*' pauses every queue, even those that get their first job later.
 
     \b
     Examples:
       rota queues pause mail
       rota queues pause mail --for 10m
+      rota queues pause '*'
       rota queues pause mail --until 2030-01-31T09:00+01:00
     """
     if seconds is not None and until is not None:
         raise click.UsageError("--for and --until cannot be combined: pass only one")
     app = open_existing_app(ctx)
-    known = sorted({queue.name for queue in app.queues()} | {task.queue for task in app.store.declarations()})
-    app.pause(name, until if until is not None else seconds, current_user() if by is None else by)
-    audit(app, "pause", f"paused queue {name!r}", user=by)
+    admin.pause(app.store, name, until if until is not None else seconds, current_user() if by is None else by, app.now())
+    audit(app, "pause", f"paused {admin.describe_queue(name)}", user=by)
     paused = _find_queue(app, name)
-    if name not in known:
-        others = ", ".join(known) or "none"
-        echo(
-            f"rota: paused queue {name!r}, but it has no unfinished jobs and no worker, task or app names it; "
-            f"known queues: {others}",
-            err=True,
-        )
+    if warning := admin.pause_warning(app, name):
+        echo(f"rota: {warning}", err=True)
     if as_json:
         write_json(queue_record(paused))
         return
-    echo(f"{name} {_describe_pause(paused)}; {_describe_backlog(paused)}")
+    echo(f"{_subject(name)} {_describe_pause(paused)}; {_describe_backlog(paused)}")
 
 
 @queues.command("resume", short_help="Resume a paused queue.")
@@ -99,17 +100,25 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
 def resume(ctx: click.Context, name: str, as_json: bool) -> None:
     """Resume queue NAME. Idle workers wake immediately. Succeeds even if the queue is not paused.
 
+    The name '*' ends the pause of every queue, but not those of single queues.
+
     \b
     Examples:
       rota queues resume mail
     """
     app = open_existing_app(ctx)
-    if was_paused := app.resume(name):
-        audit(app, "resume", f"resumed queue {name!r}")
+    if was_paused := admin.resume(app.store, name, app.now()):
+        audit(app, "resume", f"resumed {admin.describe_queue(name)}")
     queue = _find_queue(app, name)
+    if warning := admin.resume_warning(app, name):
+        echo(f"rota: {warning}", err=True)
     if as_json:
         write_json(queue_record(queue))
-    else:
+    elif name == EVERY:
+        own = ", ".join(each.name for each in app.queues() if each.paused)
+        ended = "the pause of every queue has ended" if was_paused else "there was no pause of every queue"
+        echo(f"{ended}; still paused by name: {own}" if own else ended)
+    elif not warning:
         echo(f"{name} is resumed; {_describe_backlog(queue)}" if was_paused else f"{name} was not paused")
 
 
@@ -148,8 +157,14 @@ def _pause_cell(queue: Queue, now: Micros) -> Cell | str:
 
 
 def _find_queue(app: Rota, name: str) -> Queue:
-    existing = next((queue for queue in app.queues() if queue.name == name), None)
-    return Queue(name, dict.fromkeys(UNFINISHED, 0)) if existing is None else existing
+    """Return a queue, or all queues as one."""
+    now = current_time(app)
+    jobs = [each for each in unfinished_by_queue(app.store, now) if name in (EVERY, each.queue)]
+    return admin.queue_of(name, jobs, admin.queue_pause(ALL_QUEUES if name == EVERY else name, app.store.pauses(), now), now)
+
+
+def _subject(name: str) -> str:
+    return "every queue" if name == EVERY else name
 
 
 def _describe_pause(queue: Queue) -> str:

@@ -6,9 +6,9 @@ from collections import Counter
 
 import click
 
+from rota.admin import queues
 from rota.admin.counts import unfinished_counts
 from rota.admin.failures import read_retrying
-from rota.admin.queues import pause_warning
 from rota.admin.records import iso_timestamp
 from rota.app import Rota
 from rota.cli.audit import audit, current_user
@@ -17,7 +17,6 @@ from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
-from rota.rules.suggestions import did_you_mean
 
 _COLUMNS = (
     name_column("task"),
@@ -78,11 +77,9 @@ def pause(ctx: click.Context, name: str, seconds: float | None, by: str | None) 
       rota tasks pause shop.tasks.charge --for 10m
     """
     app = open_existing_app(ctx)
-    app.pause_task(name, seconds, current_user() if by is None else by)
+    queues.pause_task(app.store, name, seconds, current_user() if by is None else by, app.now())
     audit(app, "pause", f"paused task {name!r}", user=by)
-    if name not in (known := _unfinished(app)):
-        echo(f"rota: no job, worker or app names task {name!r}{did_you_mean(name, known)}", err=True)
-    if warning := pause_warning(app.workers(), name):
+    if warning := queues.task_pause_warning(app, name):
         echo(f"rota: {warning}", err=True)
     echo(f"{name} is paused")
 

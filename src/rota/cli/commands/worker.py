@@ -289,6 +289,8 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
     if pipe is not None:
         worker.liveness = pipe
         pipe.report(worker.health, worker.burst)
+        pipe.share_quiet(worker._set_quiet)
+        worker._on_request = pipe.requested
         pipe.attach(worker, worker.expire_worker)
     elif "NOTIFY_SOCKET" in os.environ:
         worker.liveness = Announcer(Notifier())

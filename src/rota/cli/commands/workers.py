@@ -1,4 +1,4 @@
-"""`rota workers`: lists workers and their running jobs."""
+"""`rota workers`: lists workers and their running jobs, and asks workers to be quiet, to resume or to stop."""
 
 from __future__ import annotations
 
@@ -11,14 +11,19 @@ from rota._utils.formats import elapsed, plural
 from rota._utils.usage import format_size
 from rota.admin.calls import running_jobs
 from rota.admin.records import decode_payload, job_record, worker_record
+from rota.admin.workers import ask, deadline_of, describe_workers, wait_for
+from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import short_id
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
+from rota.cli.params import duration
 from rota.model import Filter, JobRow, State, WorkerRow
+from rota.model.states import WorkerRequest
 from rota.model.workers import ResourceUsage
 from rota.rules.options import MAX_INT32
+from rota.rules.pauses import EVERY
 from rota.rules.prefetch import is_starting
 from rota.stores.previews import previews
 from rota.stores.shared.usage import usage_of
@@ -46,7 +51,9 @@ _JOBS = (
 )
 
 
-@click.command(short_help="List workers and their running jobs.")
+@click.group(
+    invoke_without_command=True, short_help="List workers; quiet, resume and stop them.", subcommand_metavar="[COMMAND]"
+)
 @click.option("--limit", type=click.IntRange(min=1), default=1000, show_default=True, help="Maximum number of running jobs.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
@@ -61,7 +68,10 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     Examples:
       rota workers --url sqlite:///jobs.db
       rota workers --json | jq '.workers[] | {name, jobs: [.jobs[].id]}'
+      rota workers quiet --all --wait
     """
+    if ctx.invoked_subcommand is not None:
+        return
     app = open_existing_app(ctx)
     known = app.workers()
     usage = usage_of(app.store, known)
@@ -90,6 +100,59 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
         echo(styled(f"there may be more than {plural(limit)}: raise --limit", dim=True))
 
 
+def _request_command(request: WorkerRequest, summary: str, details: str, until: str, obeyed: str) -> None:
+    """Add the command that makes this request."""
+    text = f"""{summary} {details}
+
+    NAME is a worker's name or id. A worker obeys with its next heartbeat: within a second if it is busy or quiet, and otherwise
+    within a third of its lease. If one takes no requests, such as a worker of Rota 0.3.0, this asks the others and fails.
+
+    \b
+    Examples:
+      rota workers {request} mail-1
+      rota workers {request} --all --wait --timeout 10m
+    """
+
+    @workers.command(request.value, short_help=summary, help=f"\n    {text}")
+    @click.argument("name", required=False)
+    @click.option("--all", "every", is_flag=True, help="Ask every live worker.")
+    @click.option("--wait", is_flag=True, help=f"Wait until {until}.")
+    @click.option("--timeout", type=duration, help="Give up waiting after this long, such as 10m. The request stays in force.")
+    @app_or_url_options
+    @click.pass_context
+    def command(ctx: click.Context, name: str | None, every: bool, wait: bool, timeout: float | None) -> None:
+        if every == (name is not None):
+            raise click.UsageError("pass either a worker's name or --all")
+        deadline, app = deadline_of(wait, timeout), open_existing_app(ctx)
+        asked = ask(app, request, EVERY if name is None else name)
+        if asked.workers:
+            audit(app, request.value, asked.description)
+        asked.check()
+        echo(asked.description if asked.workers else "there is no worker to ask")
+        if wait and asked.workers:
+            wait_for(app, asked, deadline)
+            echo(f"{obeyed}: {describe_workers(asked.workers)}")
+
+
+_request_command(
+    WorkerRequest.QUIET,
+    "Ask workers to claim no more jobs.",
+    "Their running jobs finish undisturbed, and they keep running until they are resumed or stopped.",
+    "their running jobs have finished",
+    "quiet and without jobs",
+)
+_request_command(
+    WorkerRequest.RESUME, "Ask quiet workers to claim jobs again.", "A stop cannot be undone.", "they do", "resumed"
+)
+_request_command(
+    WorkerRequest.STOP,
+    "Ask workers to shut down, as on SIGTERM.",
+    "Jobs that outlast the shutdown timeout are requeued: to let them finish, first use quiet with --wait.",
+    "they have left the store",
+    "stopped",
+)
+
+
 def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
     """Return a worker's table cells, except the job count."""
     return {
@@ -116,7 +179,11 @@ def _lease_cell(worker: WorkerRow, now: Micros) -> Cell | str:
         return Cell("cannot store" if worker.cannot_store else "cannot prune" if worker.cannot_prune else "crashed", "red")
     if worker.lease_until <= now:
         return Cell(f"lost {elapsed(worker.lease_until, now)} ago", "red")
-    return Cell("stopping", "yellow") if worker.queues == [] else f"{elapsed(now, worker.lease_until)} left"
+    if worker.queues == []:
+        return Cell("stopping", "yellow")
+    if worker.pending_request is not None:
+        return Cell(f"{worker.pending_request} requested", "yellow")
+    return Cell("quiet", "yellow") if worker.quiet else f"{elapsed(now, worker.lease_until)} left"
 
 
 def _job_count(worker: WorkerRow, running: Sequence[JobRow]) -> int:

@@ -15,6 +15,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows, task_backlogs
 from rota.model import State
 from rota.rules.health import HANGS, Severity, most_severe_first
+from rota.rules.pauses import is_queue_paused
 
 _MAX_QUEUES = 8
 _MAX_GROUPS = 5
@@ -77,7 +78,7 @@ def _paused_jobs(page: Page, queue: str | None, task: str | None) -> Counter[Sta
         if (
             queue in (None, count.queue)
             and task in (None, count.task)
-            and (count.queue in queues or count.task in page.paused_tasks)
+            and (is_queue_paused(count.queue, queues) or count.task in page.paused_tasks)
         ):
             paused[count.state] += count.jobs
     return paused

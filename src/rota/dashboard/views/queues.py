@@ -11,9 +11,9 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND, Micros
 from rota.admin import Summary, UnfinishedCount
+from rota.admin import queues as admin
 from rota.admin.hangs import usual_activity
 from rota.admin.limits import list_limits
-from rota.admin.queues import active_pauses
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
@@ -21,6 +21,7 @@ from rota.model import NEVER, Backlog, PauseRow, State
 from rota.rules.forecasts import time_to_admit
 from rota.rules.health import due_counts, since_resume
 from rota.rules.limit_status import LimitStatus
+from rota.rules.pauses import ALL_QUEUES, EVERY
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
@@ -83,24 +84,29 @@ def _backlogs(page: Page, rows: list[QueueRow]) -> list[tuple[str, Backlog]]:
 
 def pause(page: Page) -> Response:
     queue, seconds = page.request.form["queue"], forms.integer(page.request.form, "seconds")
-    page.app.pause(queue, seconds, by=page.operator)
+    admin.pause(page.store, queue, seconds, page.operator, page.app.now())
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
-    page.audit("pause", f"paused queue {queue!r}{length}")
-    return page.redirect("queues", f"Paused queue {queue!r}{length}. Running jobs continue.")
+    page.audit("pause", f"paused {admin.describe_queue(queue)}{length}")
+    if queue == EVERY and (warning := admin.pause_warning(page.app, queue)):
+        return page.redirect("queues", f"Paused every queue{length}, but {warning}.", succeeded=False)
+    return page.redirect("queues", f"Paused {admin.describe_queue(queue)}{length}. Running jobs continue.")
 
 
 def resume(page: Page) -> Response:
     queue = page.request.form["queue"]
-    if not page.app.resume(queue):
-        return page.redirect("queues", f"Queue {queue!r} was not paused.", succeeded=False)
-    page.audit("resume", f"resumed queue {queue!r}")
-    return page.redirect("queues", f"Resumed queue {queue!r}.")
+    if not admin.resume(page.store, queue, page.app.now()):
+        subject = "There was no pause of every queue" if queue == EVERY else f"Queue {queue!r} was not paused"
+        return page.redirect("queues", f"{subject}.", succeeded=False)
+    page.audit("resume", f"resumed {admin.describe_queue(queue)}")
+    if queue == EVERY:
+        return page.redirect("queues", "Ended the pause of every queue. Queues that were paused by name stay paused.")
+    return page.redirect("queues", f"Resumed queue {queue!r}{', but every queue is paused' if page.pause_of_all else ''}.")
 
 
 def queue_rows(page: Page) -> list[QueueRow]:
     """Return every queue that has unfinished jobs or recent activity, is paused, or is named by a task or a worker."""
     stored = page.store.pauses()
-    pauses = {each.queue: each for each in active_pauses(stored, page.now)}
+    pauses = {each.queue for each in admin.active_pauses(stored, page.now)} - {ALL_QUEUES}
     resumed = resume_times(page.store, stored, page.now)
     recent = {each.name: each for each in page.app.history_by("queue", _WINDOW)} if page.has_history else {}
     counts: defaultdict[str, list[UnfinishedCount]] = defaultdict(list)
@@ -115,7 +121,7 @@ def queue_rows(page: Page) -> list[QueueRow]:
     rows = [
         QueueRow(
             **vars(_backlog_row(name, counts[name], resumed, page.now)),
-            pause=pauses.get(name),
+            pause=admin.queue_pause(name, stored, page.now),
             workers=sum(worker.serves(name) for worker in page.live_workers),
             per_minute=_finished_per_minute(recent[name], page.now) if name in recent else 0,
             failing=failing[name],

@@ -11,7 +11,7 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND
 from rota.admin import Activity, Summary
-from rota.admin.queues import pause_warning
+from rota.admin.queues import pause_task, task_pause_warning
 from rota.dashboard import forms
 from rota.dashboard.charts import PERIODS, period_of
 from rota.dashboard.formats import duration
@@ -81,10 +81,10 @@ def index(page: Page) -> Response:
 
 def pause(page: Page) -> Response:
     task, seconds = page.request.form["task"], forms.integer(page.request.form, "seconds")
-    page.app.pause_task(task, seconds, by=page.operator)
+    pause_task(page.store, task, seconds, page.operator, page.app.now())
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused task {task!r}{length}")
-    warning = pause_warning(page.live_workers, task)
+    warning = task_pause_warning(page.app, task)
     message = f"Paused task {task!r}{length}" + (f", but {warning}." if warning else ". Running jobs continue.")
     return page.redirect(local_url("", task=task), message, succeeded=not warning)
 

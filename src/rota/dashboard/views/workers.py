@@ -1,4 +1,4 @@
-"""The workers and their load."""
+"""The workers and their load, and requests to them."""
 
 from __future__ import annotations
 
@@ -10,9 +10,12 @@ from werkzeug.wrappers import Response
 
 from rota._utils.usage import format_size
 from rota.admin.calls import running_jobs
+from rota.admin.workers import ask
 from rota.dashboard import forms
 from rota.dashboard.page import Page
+from rota.errors import ConfigError, NotSupported
 from rota.model import State, WorkerRow
+from rota.model.states import WorkerRequest
 from rota.stores.shared.usage import usage_of
 
 
@@ -34,3 +37,28 @@ def index(page: Page) -> Response:
     return page.render(
         "workers.html", workers=workers, order=order, claimed=claimed, slots=slots, usage=usage, size=format_size
     )
+
+
+def quiet(page: Page) -> Response:
+    return _ask(page, WorkerRequest.QUIET)
+
+
+def resume(page: Page) -> Response:
+    return _ask(page, WorkerRequest.RESUME)
+
+
+def stop(page: Page) -> Response:
+    return _ask(page, WorkerRequest.STOP)
+
+
+def _ask(page: Page, request: WorkerRequest) -> Response:
+    try:
+        asked = ask(page.app, request, page.request.form["worker"])
+        if asked.workers:
+            page.audit(request.value, asked.description)
+        asked.check()
+    except (ConfigError, NotSupported) as error:
+        return page.redirect("workers", f"{str(error)[:1].upper()}{str(error)[1:]}.", succeeded=False)
+    if not asked.workers:
+        return page.redirect("workers", "There is no worker to ask.", succeeded=False)
+    return page.redirect("workers", f"A{asked.description[1:]}. Workers obey with their next heartbeat.")

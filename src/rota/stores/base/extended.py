@@ -350,6 +350,18 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         """
         ...
 
+    def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
+        """Store a `WorkerRequest` for those of these workers that have `takes_requests`, and return their ids.
+
+        Durable on return. It replaces the last request, except that only a stop follows a stop. `beat` and `workers` report
+        it. A store with this method keeps `takes_requests` and `quiet` of the row that joins.
+        """
+        ...
+
+    def set_quiet(self, worker: str, quiet: bool) -> None:
+        """Record whether a worker has stopped claiming on request. An unknown worker is ignored."""
+        ...
+
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
         """Record that these jobs start now, and return a result for each, in order. Repeating a start changes nothing.
 

@@ -44,7 +44,8 @@ with recursive freed as materialized (
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
         select j.id, j.priority, j.due, name, key, free, true as held,
-               not closed and tasks ? j.task and j.queue in :queues and j.queue <> all({skipped_queues}) as eligible
+               not closed and tasks ? j.task and j.queue in :queues
+                   and not array[j.queue, {all_queues}] && {skipped_queues} as eligible
         from ({successors}) as j
         union all
         select j.id, j.priority, j.due, f.name, f.key, f.free, false, coalesce(not f.closed and f.tasks ? j.task, false)
@@ -144,7 +145,7 @@ cross join lateral (
     order by priority desc, due, id
     limit :limit
 ) as j
-where q.name <> all({skipped_queues})
+where not array[q.name, {all_queues}] && {skipped_queues}
 
 -- name: set_start_times
 -- Record reserved start times as the claim times of these jobs: the time by id.

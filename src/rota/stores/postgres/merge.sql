@@ -144,7 +144,7 @@ cross join lateral (
      limit 1)
     limit 1
 ) as head
-where q.name <> all({skipped_queues})
+where not array[q.name, {all_queues}] && {skipped_queues}
 
 -- fragment: jobs_up_to_bound
 -- The jobs from the head to the bound's due time, as three ranges of the index.

@@ -147,8 +147,12 @@ case when w.queues is null
            limit 1)
 end
 
+-- fragment: all_queues
+-- The name of the pause of all queues: `rota.rules.pauses.ALL_QUEUES`.
+chr(31) || 'all queues'
+
 -- fragment: skipped_queues
--- An array of the queues that are paused now, if the request skips them.
+-- An array of the names of the pauses that are in force, if the request skips paused queues.
 array(select name from rota_queues where :skip_paused and (paused_until is null or paused_until > :now))
 
 -- fragment: ids_within_max_bytes
@@ -211,7 +215,7 @@ where id = any(array(
             ) as less
             limit :limit
         ) as first
-        where q.queue <> all({skipped_queues})
+        where not array[q.queue, {all_queues}] && {skipped_queues}
         order by first.priority desc, first.due, first.id
         limit :limit
     )
@@ -624,7 +628,7 @@ with listed as (
         limit :limit
         for update skip locked
     ) as first
-    where q.name <> all({skipped_queues})
+    where not array[q.name, {all_queues}] && {skipped_queues}
     order by first.priority desc, first.due, first.id
     limit :limit
 )

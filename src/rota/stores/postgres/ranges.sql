@@ -137,7 +137,7 @@ queue = r.queue and state = 'queued' and worker is null and priority = r.priorit
 select queue, jsonb_agg(jsonb_build_array(priority, due, id, last) order by priority desc, due) as ranges,
        array(select jsonb_array_elements_text((:skip)::jsonb -> queue)) as tasks
 from ({ranges}) as r
-where queue in :queues and queue <> all({skipped_queues})
+where queue in :queues and not array[queue, {all_queues}] && {skipped_queues}
 group by queue
 
 -- fragment: each_range

@@ -6,7 +6,7 @@ select first.*
 from (
     select name, array(select jsonb_array_elements_text((:skip)::jsonb -> name)) as tasks
     from unnest(:queues) as name
-    where name <> all({skipped_queues})
+    where not array[name, {all_queues}] && {skipped_queues}
     offset 0
 ) as q
 cross join lateral (

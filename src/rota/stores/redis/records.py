@@ -120,12 +120,14 @@ _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
 _Registered = tuple[
-    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str
-]
-"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON]"""
+    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str,
+    tuple[bool, str | None, bool],
+]  # fmt: skip
+"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON,
+[takes requests, request, quiet]]"""
 _workers = msgpack.Decoder(list[_Registered]).decode
 _version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
-_heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None]).decode
+_heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None, str | None]).decode
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
 _rescued = msgpack.Decoder(tuple[list[_Rescued], Micros | None]).decode
@@ -417,10 +419,11 @@ def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
         WorkerRow(
-            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept)
+            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept),
+            *steering,
         )
-        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault, kept in _workers(reply)
-    ]
+        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering in _workers(reply)
+    ]  # fmt: skip
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 
 
@@ -432,10 +435,10 @@ def version_counts(reply: bytes) -> list[VersionCount]:
     ]
 
 
-def heartbeat(reply: bytes) -> tuple[bool, frozenset[str], frozenset[str], int | None]:
-    """Return whether the worker is registered, its lost jobs, its cancelled jobs and the required layout version."""
-    alive, lost, cancelled, needs = _heartbeat(reply)
-    return alive, frozenset(map(canonical_id, lost)), frozenset(map(canonical_id, cancelled)), needs
+def heartbeat(reply: bytes) -> tuple[bool, frozenset[str], frozenset[str], int | None, str | None]:
+    """Return whether the worker is registered, its lost and its cancelled jobs, the required layout version and its request."""
+    alive, lost, cancelled, needs, request = _heartbeat(reply)
+    return alive, frozenset(map(canonical_id, lost)), frozenset(map(canonical_id, cancelled)), needs, request
 
 
 def rescued(reply: bytes) -> Reaped:

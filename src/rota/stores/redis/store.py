@@ -222,6 +222,8 @@ class RedisStore:
             worker.task_versions or None,
             worker.fault,
             json.encode(worker.retentions).decode() if worker.retentions else None,
+            worker.takes_requests,
+            worker.quiet,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):
@@ -238,21 +240,28 @@ class RedisStore:
     def beat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
         lost: frozenset[str] = frozenset()
         cancelled: frozenset[str] = frozenset()
+        request = None
         for batch in list(batched(running)) or [[]]:
             reports = [(records.compact_id(report.id), report.claim, report.progress) for report in batch]
             reply = self._ready().run("heartbeat", worker, reports, redis_migrate.VERSION, now=now)
-            alive, gone, asked, needs = records.heartbeat(reply)
+            alive, gone, asked, needs, request = records.heartbeat(reply)
             redis_migrate.check(needs)
             if not alive:
                 return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
             lost, cancelled = lost | gone, cancelled | asked
-        return HeartbeatResult(alive=True, lost=lost, cancelled=cancelled)
+        return HeartbeatResult(alive=True, lost=lost, cancelled=cancelled, request=request)
 
     def rest(self, worker: str, asleep: bool) -> None:
         self._ready().run("set_idle", worker, asleep)
 
     def retire(self, worker: str) -> None:
         self._ready().run("retire_worker", worker)
+
+    def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
+        return msgpack.decode(self._ready().run("ask_workers", list(workers), str(request)), type=list[str])
+
+    def set_quiet(self, worker: str, quiet: bool) -> None:
+        self._ready().run("set_quiet", worker, quiet)
 
     def workers(self) -> list[WorkerRow]:
         return records.workers(self._ready().run("workers"))

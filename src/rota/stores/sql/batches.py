@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota.model import NEVER, Claimed, Inserted, NewJob
 from rota.model.batches import Group, ItemClaim, group_in
-from rota.rules.pauses import pause_name
+from rota.rules.pauses import ALL_QUEUES, pause_name
 from rota.stores.base.dialect import Call, Params, Steps
 from rota.stores.shared.chunks import has_options, is_linked
 from rota.stores.sql import rows
@@ -24,7 +24,7 @@ def claim_items(database: Database, request: ItemClaim, now: Micros | None) -> l
         **group_params(request.group, now),
         "worker": request.worker,
         "queue": request.queue,
-        "names": [request.queue, pause_name(request.task)],
+        "names": [request.queue, pause_name(request.task), ALL_QUEUES],
         "number": request.attempts,
         "spared": request.spared,
         "until": request.due + request.group.wait if request.attempts or request.spared else NEVER,

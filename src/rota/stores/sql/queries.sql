@@ -70,9 +70,9 @@ select name, queue, priority, max_attempts, expires, at_most_once, retention fro
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports, records_starts, excluded, task_versions, fault, retentions)
+                          supports, records_starts, excluded, task_versions, fault, retentions, takes_requests, quiet)
 values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
-        :records_starts, :excluded, :task_versions, :fault, :retentions)
+        :records_starts, :excluded, :task_versions, :fault, :retentions, :takes_requests, :quiet)
 on conflict do nothing
 returning id
 
@@ -80,16 +80,27 @@ returning id
 -- Record that a worker serves no queue any more.
 update rota_workers set queues = '[]' where id = :worker
 
+-- name: ask_workers
+-- Store a request for those of these workers that take requests. Only a stop follows a stop.
+update rota_workers
+set request = :worker_request
+where id in :workers and takes_requests and (:worker_request = 'stop' or coalesce(request, '') <> 'stop')
+returning id
+
+-- name: set_quiet
+-- Record whether a worker has stopped claiming on request.
+update rota_workers set quiet = :quiet where id = :worker
+
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
-       records_starts, excluded, task_versions, fault, retentions
+       records_starts, excluded, task_versions, fault, retentions, takes_requests, request, quiet
 from rota_workers
 order by started_at, id
 
 -- name: heartbeat
 -- Renew a worker's lease, if it is still registered. One that was shut out keeps its lease while it finishes its jobs.
-update rota_workers set lease_until = :now + lease where id in (:worker, 'outdated:' || :worker) returning id
+update rota_workers set lease_until = :now + lease where id in (:worker, 'outdated:' || :worker) returning request
 
 -- name: expire
 -- End a worker's lease.

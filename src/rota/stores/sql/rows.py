@@ -360,6 +360,8 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "task_versions": as_json(worker.task_versions) if worker.task_versions else None,
         "fault": worker.fault,
         "retentions": as_json(worker.retentions) if worker.retentions else None,
+        "takes_requests": worker.takes_requests,
+        "quiet": worker.quiet,
         "now": now,
     }
 
@@ -377,6 +379,7 @@ def worker(row: Row) -> WorkerRow:
     fields[15] = msgspec.json.decode(row[15] or "[]")
     fields[16] = msgspec.json.decode(row[16] or "{}")
     fields[18] = msgspec.json.decode(row[18] or "{}", type=dict[str, dict[State, Micros]])
+    fields[19], fields[21] = bool(row[19]), bool(row[21])
     return WorkerRow(*fields)
 
 

@@ -233,6 +233,7 @@ class SqlStore:
             alive=True,
             lost=frozenset(report.id for report in running) - {report.id for report in ours},
             cancelled=frozenset(report.id for report in ours if found[report.id][1]),
+            request=results[0][0][0],
         )
 
     def rest(self, worker: str, asleep: bool) -> None:
@@ -240,6 +241,13 @@ class SqlStore:
 
     def retire(self, worker: str) -> None:
         self._database.send([("retire", {"worker": worker})], durable=False)
+
+    def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
+        [asked] = self._database.send([("ask_workers", {"workers": list(workers), "worker_request": str(request)})])
+        return [row[0] for row in asked]
+
+    def set_quiet(self, worker: str, quiet: bool) -> None:
+        self._database.send([("set_quiet", {"worker": worker, "quiet": quiet})], durable=False)
 
     def workers(self) -> list[WorkerRow]:
         asleep = self._database.idle_workers()

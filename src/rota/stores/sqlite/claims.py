@@ -7,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from rota.rules.pauses import is_queue_paused
 from rota.stores.base.dialect import Row
 from rota.stores.sqlite.queries import Cursor
 
@@ -54,7 +55,7 @@ def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, An
     if not params["skip_paused"] or not (pauses := cursor.run("paused", {"now": params["now"]})):
         return params
     paused = {row[0] for row in pauses}
-    return {**params, "queues": [queue for queue in params["queues"] if queue not in paused]}
+    return {**params, "queues": [queue for queue in params["queues"] if not is_queue_paused(queue, paused)]}
 
 
 def _with_large_args(cursor: Cursor, found: list[Row], max_bytes: int) -> list[Row]:

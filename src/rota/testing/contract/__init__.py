@@ -60,6 +60,7 @@ from rota.testing.contract.queries import BoundedCounts, JobsOfLimits, Scanning
 from rota.testing.contract.quotas import Quotas
 from rota.testing.contract.races import Races
 from rota.testing.contract.repeats import Repeats
+from rota.testing.contract.requests import WorkerRequests
 from rota.testing.contract.restarts import GatheredAtMostOnce, RetriesFromSteps, SignalsForRetries
 from rota.testing.contract.schedules import Schedules, StoredSchedules
 from rota.testing.contract.search import Searching
@@ -123,6 +124,7 @@ class StoreContract(
     EditingHeld,
     Pausing,
     RollingDeploys,
+    WorkerRequests,
     TaskVersions,
     Schedules,
     StoredSchedules,

@@ -23,6 +23,7 @@ from rota.model import (
     Transition,
 )
 from rota.model.workflows import NEVER
+from rota.rules.pauses import ALL_QUEUES
 from rota.stores.base import Store
 from rota.stores.base.gates import Gate
 from rota.testing.contract import limit_helpers as limited
@@ -257,6 +258,14 @@ class StateGuards:
         _, free = queued(store), queued(store, queue="other")
         store.pause("default", now=NOW)
         assert ids(store.claim(ClaimRequest(join(store), ("default", "other"), 9, skip_paused=True), NOW)) == [free]
+
+    def test_no_claim_takes_a_job_while_all_queues_are_paused(self, store: Store) -> None:
+        having(store, "ask_workers")
+        worker, id = join(store), queued(store)
+        store.pause(ALL_QUEUES, span=MINUTE, now=NOW)
+        for queues in (("default",), ("default", "other")):
+            assert store.claim(ClaimRequest(worker, queues, 9, skip_paused=True), NOW) == []
+        assert ids(store.claim(ClaimRequest(worker, ("default",), 9, skip_paused=True), NOW + MINUTE)) == [id]
 
     def test_jobs_of_a_worker_that_dies_while_it_is_shut_out_are_rescued(self, store: Store) -> None:
         store = having(store, "require")

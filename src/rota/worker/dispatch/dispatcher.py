@@ -252,6 +252,9 @@ class Dispatcher:
         elif reason := self.timeouts.fatal_reason():
             self.fail(reason)
         else:
+            if self._registration.quiet:
+                release_jobs(self._slots, self._slots.take_unstarted(), "the worker is quiet")
+                self._poller.rescan()  # once it resumes
             self._fetcher.release_overdue()
             if self._prefetch_check is not None:
                 self._prefetch_check.check()
@@ -272,7 +275,7 @@ class Dispatcher:
             quarantine.step(stored=not (self._requests or self._completer.pending or self._transactional.attempts))
         if not self._shutdown.begun:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0 or quarantine.alone is not None)
-            if queues := self._poller.queues.paused:
+            if queues := self._poller.queues.paused_queues:
                 release_jobs(self._slots, self._slots.take_waiting_in(queues), "its queue was paused")
             if tasks := self._poller.queues.paused_tasks:
                 release_jobs(self._slots, self._slots.take_waiting_in(frozenset(), tasks), "its task was paused")

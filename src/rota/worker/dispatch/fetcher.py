@@ -111,9 +111,11 @@ class Fetcher:
         return max(0, self._slots.free - self._requested())
 
     def spare_slots(self, ended: int) -> int:
-        """Like `free_slots`, but none during shutdown. It includes the slots that `ended` jobs are just giving up."""
+        """Like `free_slots`, but none while quiet or in shutdown. It includes the slots that `ended` jobs are giving up."""
         slots = self._slots
-        return 0 if self._shutdown.begun else max(0, min(slots.capacity - slots.load, slots.free + ended) - self._requested())
+        if self._shutdown.begun or self._registration.quiet:
+            return 0
+        return max(0, min(slots.capacity - slots.load, slots.free + ended) - self._requested())
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""
@@ -190,7 +192,8 @@ class Fetcher:
         has_unknown = len(known) < len(claimed)
         if newer := [each for each in known if each.job.version and is_newer(each.job, each.task.version)]:
             known = [each for each in known if not is_newer(each.job, each.task.version)]
-        is_draining = self._shutdown.draining  # the claim may predate the limits for which this worker is replaced
+        # The claim may predate the request to be quiet, or the limits for which this worker is replaced.
+        is_draining = self._shutdown.draining or self._registration.quiet
         if not (self._released or is_draining):
             known, rejected = self.quarantine.screen(known, self._slots.start_deferred)
         if self._released or is_draining:
@@ -267,14 +270,14 @@ class Fetcher:
         self._released = True
 
     def _claims_suspended(self) -> bool:
-        """Return whether claims must wait: for a job that runs alone, or for pending requests after a release.
+        """Return whether claims must wait: for a resume, for a job that runs alone, or for pending requests after a release.
 
         They then restart at the head of the queue.
         """
         if self._released and not self._requests:
             self._released = False
             self._poller.rescan()
-        return self._released or self.quarantine.alone is not None
+        return self._released or self.quarantine.alone is not None or self._registration.quiet
 
     def _requested(self) -> int:
         return sum(each.claim.limit for each in self._requests if each.claim is not None) if self._requests else 0

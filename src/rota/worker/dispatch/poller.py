@@ -89,6 +89,11 @@ class Poller:
         return self._asleep_as == self._registration.id
 
     @property
+    def quiet(self) -> bool:
+        """Whether the worker claims nothing, on request."""
+        return self._registration.quiet
+
+    @property
     def admits(self) -> bool:
         """Whether claims must go through `Store.admit`, because the app has limits or the worker takes turns."""
         return self._limits or self.turns.rotation is not None

@@ -11,6 +11,7 @@ from rota._utils.clock import SECOND, monotonic, monotonic_ns
 from rota.execution.attempt import Attempt
 from rota.model import Released
 from rota.rules.crashes import SUSPECT_AFTER, losses_of, max_suspects, runs_alone
+from rota.rules.pauses import is_paused
 from rota.worker.dispatch.completer import EndedAttempt
 from rota.worker.dispatch.poller import Poller
 from rota.worker.shutdown import Shutdown, release_jobs
@@ -102,7 +103,7 @@ class Quarantine:
         """
         if (alone := self.alone) is None:
             return
-        slots, queues = self._slots, self._poller.queues
+        slots = self._slots
         present = slots.in_process()  # a thread that outlives its timeout can still kill the process
         others = _active(present - {alone}, present)
         unrecorded = slots.unrecorded()  # this takes the lock, so a job that has just ended is counted in the next line
@@ -112,7 +113,7 @@ class Quarantine:
             # The job that it waits for may have no other worker. A new step has given it all its attempts back.
             if ended or waits_for_job(alone) or losses_of(alone.job) < SUSPECT_AFTER:
                 self._resume()
-        elif self._shutdown.begun or alone.stop or alone.job.queue in queues.paused or alone.job.task in queues.paused_tasks:
+        elif self._shutdown.begun or self._poller.quiet or alone.stop or is_paused(alone.job, self._poller.queues.paused):
             release_jobs(slots, [alone], _ALONE)
             self._resume()
         elif not others and stored:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from rota._utils.clock import SECOND, Micros
-from rota.rules.pauses import paused_tasks
+from rota.rules.pauses import ALL_QUEUES, is_queue_paused, paused_tasks
 from rota.stores.base import Store
 from rota.stores.base.workers import HeldQueues
 
@@ -46,6 +46,8 @@ class QueueSet:
         self.names = self._base
         """The queues to claim from."""
         self.paused: frozenset[str] = frozenset()
+        """The names of the pauses."""
+        self.paused_queues: frozenset[str] = frozenset()
         self.paused_tasks: tuple[str, ...] = ()
         self.paused_as_of = float("-inf")
         self.pauses_due_at = 0.0
@@ -66,7 +68,7 @@ class QueueSet:
         before = [(name, at) for name, at in self._seen.items() if name not in names and now - at < _QUEUE_MEMORY]
         self._seen = dict(before[-_MAX_REMEMBERED_QUEUES:]) | dict.fromkeys(names, now)
         self._select()
-        return not (self.paused | self._excluded).issuperset(queued)
+        return ALL_QUEUES not in self.paused and not (self.paused | self._excluded).issuperset(queued)
 
     def expect_pause(self, *, soon: bool = False) -> None:
         """Make a refresh of the pauses due: a second after the last one or, with `soon`, as early as allowed."""
@@ -93,4 +95,6 @@ class QueueSet:
 
     def _select(self) -> None:
         """Leave paused queues out of claims. That adds no cost to a claim, and a claim with no queues is free."""
-        self.names = tuple(name for name in dict.fromkeys([*self._base, *self._seen]) if name not in self.paused)
+        known = dict.fromkeys([*self._base, *self._seen])
+        self.names = tuple(name for name in known if not is_queue_paused(name, self.paused))
+        self.paused_queues = self.paused.union(known) if ALL_QUEUES in self.paused else self.paused

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
 from rota._utils.clock import monotonic
+from rota.model.states import WorkerRequest
 from rota.tasks.app_protocol import App
 from rota.worker.worker import Worker
 
@@ -53,6 +54,8 @@ class Restarter:
         self._thread = threading.Thread(target=self._loop, name="rota-embedded", daemon=True)
         self.down = False
         """Whether the worker has crashed and its replacement has not started."""
+        self.dismissed = False
+        """Whether an operator has asked the worker to stop."""
 
     def start(self) -> None:
         """Raises `RuntimeError` if no thread can be started."""
@@ -125,6 +128,7 @@ class Restarter:
     def _serve(self) -> bool:
         """Start the worker. Return true when it must be replaced, and false when it has exited."""
         self._worker._on_end = self._wakeup.set
+        self._worker._on_request = self._requested
         self._share_slots()
         self._worker.start()
         self.down = False
@@ -137,6 +141,16 @@ class Restarter:
                 return False
             self._wakeup.wait(_TICK if self._draining else None)
             self._share_slots()
+
+    def _requested(self, request: str) -> None:
+        """Apply an operator's request to the current worker, even if one that it has replaced got it."""
+        if request == WorkerRequest.STOP:
+            self.dismissed = True
+            if not self._stopping.is_set():
+                self.request_stop(self._worker.shutdown_timeout)
+        elif request in (WorkerRequest.QUIET, WorkerRequest.RESUME):
+            with self._lock:
+                self._worker._set_quiet(request == WorkerRequest.QUIET)
 
     def _share_slots(self) -> None:
         """Count the jobs of replaced workers against the concurrency."""
@@ -152,6 +166,7 @@ class Restarter:
         if crash is not None:
             worker.report_crash(crash)
         with self._lock:
+            worker._set_quiet(self._worker._registration.quiet)
             self._worker = worker
             if self._release_in is not None:
                 worker.request_stop(self._release_in)

@@ -154,8 +154,12 @@ class EmbeddedWorker(Generic[AppT]):
 
     @property
     def alive(self) -> bool:
-        """Whether the worker is running in this process: false before `start`, after `stop`, in a fork and while it is down."""
-        return self._restarter is not None and not self._restarter.down
+        """Whether the worker is running in this process.
+
+        It is false before `start`, after `stop` or an operator's request to stop, in a fork and while the worker is down.
+        """
+        restarter = self._restarter
+        return restarter is not None and not (restarter.down or restarter.dismissed)
 
     def __enter__(self) -> Self:
         self.start()
@@ -226,6 +230,8 @@ class EmbeddedWorker(Generic[AppT]):
         return inherited(self.app.propagator or ())
 
     def _begin(self, context: Context, borrowed: EventLoop | None = None) -> None:
+        if (restarter := self._restarter) is not None and restarter.dismissed:
+            self._end()
         with self._lock:
             if self._restarter is not None:
                 raise ConfigError("this worker is already running: create another with app.beside()")

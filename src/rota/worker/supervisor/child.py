@@ -16,7 +16,7 @@ from msgspec import Struct
 from rota._utils.clock import monotonic
 from rota._utils.health import Health
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
-from rota.worker.supervisor.pipe import VARIABLE
+from rota.worker.supervisor.pipe import QUIET_VARIABLE, VARIABLE
 
 _END = b"\x04\n"
 """End marker for the reader thread. The supervisor writes it after the child's last message; no child sends it."""
@@ -46,14 +46,20 @@ class Child:
     """
 
     def __init__(
-        self, number: int, name: str | None, command: Sequence[str], folder: str, post: Callable[[Received | Exited], None]
+        self,
+        number: int,
+        name: str | None,
+        command: Sequence[str],
+        folder: str,
+        post: Callable[[Received | Exited], None],
+        quiet: bool = False,
     ) -> None:
         self.number = number
         self._name = name
         self._post = post
         child_in, self._to_child, self._from_child, self._child_out = _pipes()
         try:
-            self._process = _spawn(command, folder, (child_in, self._child_out), name)
+            self._process = _spawn(command, folder, (child_in, self._child_out), name, quiet)
         except BaseException:
             for end in (self._to_child, self._from_child, self._child_out):
                 os.close(end)
@@ -232,9 +238,13 @@ def _pipes() -> tuple[int, int, int, int]:
     return *down, *up
 
 
-def _spawn(command: Sequence[str], folder: str, ends: tuple[int, int], name: str | None) -> subprocess.Popen[bytes]:
+def _spawn(
+    command: Sequence[str], folder: str, ends: tuple[int, int], name: str | None, quiet: bool
+) -> subprocess.Popen[bytes]:
     """Start the command in a new process that inherits these two pipe ends and no other open file."""
     environment = {key: value for key, value in os.environ.items() if key not in _SYSTEMD}
+    if quiet:
+        environment[QUIET_VARIABLE] = "1"
     if sys.platform == "win32":
         import msvcrt
 
@@ -269,6 +279,8 @@ class Slot:
         """After a failed replacement, the process is not recycled for its job count or memory until this time."""
         self.dead: list[str] = []
         """Ids of dead workers that have not been reported to a live process."""
+        self.quiet = False
+        """Whether an operator has asked its worker to be quiet. Its next process then starts quiet."""
 
     @property
     def children(self) -> list[Child]:

@@ -1,8 +1,8 @@
 """A worker's end of the two pipes to its supervisor: one carries liveness signals, the other commands.
 
 Pipes work on every platform, and end of file shows a child that its supervisor is gone, whatever the cause. Each message is a
-line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`.
-To the child: `stop [drain]`, `now`, `dead ID`, `finish`.
+line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`,
+`request REQUEST`. To the child: `stop [drain]`, `now`, `dead ID`, `finish`, `quiet`, `resume`.
 `led` is the dispatcher's liveness signal, and `beat` is the heartbeat thread's.
 """
 
@@ -25,6 +25,8 @@ from rota._utils.os_signals import install_handler
 log = logging.getLogger("rota")
 VARIABLE = "ROTA_SUPERVISED"
 """The environment variable that marks `rota worker` as supervised: its two pipe ends and its name, comma-separated."""
+QUIET_VARIABLE = "ROTA_SUPERVISED_QUIET"
+"""Set if the worker replaces a quiet one. A command on the pipe could arrive after its first claim."""
 _INTERVAL = 1.0
 """Minimum seconds between two liveness signals of the same kind."""
 
@@ -62,6 +64,8 @@ class SupervisorPipe:
         self._worker: Stoppable | None = None
         self._expire_worker: Callable[[str], None] | None = None
         self._dead: list[str] = []
+        self._quiet = os.environ.pop(QUIET_VARIABLE, None) is not None
+        self._set_quiet: Callable[[bool], None] = lambda _quiet: None
         self._burst: Burst | None = None
         self._health: Callable[[], Health] | None = None
         self._sent_health: Health | None = None
@@ -85,6 +89,16 @@ class SupervisorPipe:
             dead, self._dead = self._dead, []
         for each in dead:
             expire_worker(each)
+
+    def share_quiet(self, set_quiet: Callable[[bool], None]) -> None:
+        """Report, now and with each change, whether the worker that this one replaces is quiet."""
+        with self._lock:
+            self._set_quiet = set_quiet
+            set_quiet(self._quiet)
+
+    def requested(self, request: str) -> None:
+        """Tell the supervisor of an operator's request."""
+        self._send(b"request " + request.encode())
 
     def report(self, health: Callable[[], Health], burst: Burst | None) -> None:
         """Send changes of the worker's health and burst state, and let the supervisor decide when the burst may end."""
@@ -143,6 +157,10 @@ class SupervisorPipe:
                         self._stop(0.0)
                     case "finish" if self._burst is not None:
                         self._burst.may_exit = True
+                    case "quiet" | "resume":
+                        with self._lock:
+                            self._quiet = word == "quiet"
+                            self._set_quiet(self._quiet)
                     case "dead":
                         self._report_dead(rest)
                     case _:  # a command from a newer supervisor

@@ -58,6 +58,11 @@ class RollingRestart:
         self._rolling.clear()
         return True
 
+    def forget(self, slot: Slot) -> bool:
+        """Leave out a slot that has been stopped. Return whether that completes a rolling restart."""
+        self._due.pop(slot, None)
+        return self.done(slot)
+
     def recycle(self, slot: Slot, now: float) -> None:
         """Mark the slot as due if its process has reached its job limit or exceeded its memory limit."""
         child = slot.child

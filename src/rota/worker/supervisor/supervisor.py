@@ -18,6 +18,7 @@ from msgspec import Struct
 
 from rota._utils.clock import monotonic
 from rota._utils.health import STALL_TOLERANCE, Health
+from rota.model.states import WorkerRequest
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
 from rota.worker.supervisor.fleet import finish_burst, health_of
@@ -55,6 +56,8 @@ class Supervisor:
             Slot(number, name, now if number == 1 else now + FIRST_PROCESS_WAIT + number * STAGGER)
             for number, name in enumerate(config.names(), 1)
         ]
+        """The slots that no operator has stopped."""
+        self._slot_by_number = {slot.number: slot for slot in self._slots}
         self._leaving: set[Child] = set()
         self._restarts = RollingRestart()
         self._notifier = Notifier()
@@ -70,7 +73,7 @@ class Supervisor:
         self._status = 0
 
     def run(self) -> int:
-        """Run until SIGTERM or SIGINT, wait for every process to exit and return the exit status.
+        """Run until SIGTERM, SIGINT or a request to stop each worker, wait for every process and return the exit status.
 
         The status is 0 if all exited in time and 1 if one had to be killed. If the first process could not start working, it is
         that process's status. Raises `ConfigError` if files cannot be watched.
@@ -142,6 +145,8 @@ class Supervisor:
                 self._note_loaded()
                 if word == "joined" and len(child.workers) == 1 and child.kill_at is None:
                     self._joined(child)
+                elif word == "request" and child not in self._leaving and not self._signals:
+                    self._requested(self._slot_by_number[child.number], child, rest)
             case Exited(child):
                 self._exited(child)
             case FilesChanged(files):
@@ -154,7 +159,7 @@ class Supervisor:
         config = self._config
         slot.start_at = None
         try:
-            child = Child(slot.number, slot.name, config.command, self._folder, self._events.put)
+            child = Child(slot.number, slot.name, config.command, self._folder, self._events.put, slot.quiet)
         except OSError as error:
             slot.deaths += 1
             slot.start_at = monotonic() + 1.0
@@ -178,7 +183,7 @@ class Supervisor:
 
     def _joined(self, child: Child) -> None:
         self._any_joined = True
-        slot = self._slots[child.number - 1]
+        slot = self._slot_by_number[child.number]
         for dead in slot.dead:
             child.send("dead", dead)
         slot.dead.clear()
@@ -187,15 +192,36 @@ class Supervisor:
             if previous is not None:
                 self._retire(previous, recycled=not self._restarts.includes(slot))
         if slot.replacement is None and self._restarts.done(slot):
-            log.info("rolling restart: done, every worker is a new process")
-            self._notifier.ready(_workers(len(self._slots)))
+            self._restarted()
+
+    def _restarted(self) -> None:
+        log.info("rolling restart: done, every worker is a new process")
+        self._notifier.ready(_workers(len(self._slots)))
+
+    def _requested(self, slot: Slot, child: Child, request: str) -> None:
+        """Apply an operator's request to a worker's successors. A stopped worker has none."""
+        if request in (WorkerRequest.QUIET, WorkerRequest.RESUME):
+            slot.quiet = request == WorkerRequest.QUIET
+            for other in slot.children:
+                if other is not child:
+                    other.send(request)
+        elif request == WorkerRequest.STOP:
+            log.info("%s was asked to stop, and is not replaced", child)
+            self._slots = [each for each in self._slots if each is not slot]
+            for each in slot.children:
+                self._retire(each, recycled=False)
+            slot.child = slot.replacement = slot.start_at = None
+            if self._restarts.forget(slot) and self._slots:
+                self._restarted()
+            if not self._slots:
+                self._stop()
 
     def _exited(self, child: Child) -> None:
         child.close()
         done = child.status == 0 and child.burst == "done"
         if child.status != 0 or not (self._signals or done):  # a job may have exited the process with status 0
             self._report_dead(child)
-        slot = self._slots[child.number - 1]
+        slot = self._slot_by_number[child.number]
         if child in self._leaving:
             self._leaving.discard(child)
             if child.draining and child.status != 0:
@@ -261,7 +287,7 @@ class Supervisor:
                     other.send("dead", worker)
                     break
             else:
-                self._slots[child.number - 1].dead.append(worker)
+                self._slot_by_number[child.number].dead.append(worker)
 
     def _maintain(self, now: float) -> None:
         for child in self._children():

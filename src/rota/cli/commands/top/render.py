@@ -70,7 +70,8 @@ def _allocate_rows(wanted: Sequence[int], height: int) -> list[int]:
 def _header(snapshot: Snapshot, width: int | None) -> list[str]:
     total, live = snapshot.total, [row for row in snapshot.workers if row.lease_until > snapshot.now and not row.crashed]
     down = f" ({len(snapshot.workers) - len(live)} down)" if len(live) < len(snapshot.workers) else ""
-    slots = sum(row.concurrency for row in live)
+    quiet = f" ({number} quiet)" if (number := sum(row.quiet for row in live)) else ""
+    slots = sum(row.concurrency for row in live if not row.quiet)
     running = sum(queue.states[State.RUNNING] for queue in snapshot.queues)
     waits = [queue.waiting_since for queue in snapshot.queues if queue.waiting_since is not None and not queue.paused]
     oldest = f", the oldest waits {elapsed(min(waits), snapshot.now)}" if waits else ""
@@ -83,7 +84,9 @@ def _header(snapshot: Snapshot, width: int | None) -> list[str]:
     gap = 2 if width is None else max(2, width - len(store) - len(clock))
     return [
         Styled(styled(store, bold=True) + " " * gap + clock),
-        _cut(f"{plural(len(live), 'worker')}{down}, {plural(slots, 'slot')}; {running} running, {due} due{oldest}", width),
+        _cut(
+            f"{plural(len(live), 'worker')}{quiet}{down}, {plural(slots, 'slot')}; {running} running, {due} due{oldest}", width
+        ),
         _cut(
             f"per second: {_rate(total.enqueued)} in, {_rate(total.succeeded)} succeeded, {_rate(total.failed)} failed, "
             f"{_rate(total.cancelled)} cancelled (over {snapshot.window:g} s)",

@@ -1,7 +1,7 @@
 -- flags: none
 -- Renew a worker's lease, store progress and check the jobs that it reports: [now, worker, reports, supports], where a report
 -- is [id, claim, progress]. Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs,
--- and the layout version that a process must support.
+-- the layout version that a process must support, and the last request to the worker.
 
 -- A worker that was shut out has no row to read its lease from, and needs one while it finishes its jobs.
 local OUTDATED_LEASE = 60000000
@@ -32,4 +32,4 @@ if row then
 elseif needs and needs > supports then
   call('ZADD', LEASES, 'XX', 'GT', now + OUTDATED_LEASE, worker)
 end
-return done(record(row ~= false, lost, cancelled, needs))
+return done(record(row ~= false, lost, cancelled, needs, call('HGET', WORKER_REQUESTS, worker) or nil))

@@ -1,9 +1,10 @@
 -- flags: none
--- Register a worker: [now, worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions],
--- where the row is [name, host, pid, queues, tasks, concurrency, lease, version, started, trouble]. Returns whether its id was
--- new, or the required layout version if it does not support it.
+-- Register a worker: [now, worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions,
+-- takes_requests, quiet], where the row is [name, host, pid, queues, tasks, concurrency, lease, version, started, trouble].
+-- Returns whether its id was new, or the required layout version if it does not support it.
 
 local worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions = unpack(input, 2, 11)
+local takes_requests, quiet = input[12], input[13]
 if required_version() > supports then return pack(required_version()) end
 local new = call('HEXISTS', WORKERS, worker) == 0
 if new then
@@ -16,9 +17,12 @@ if new then
   if task_versions then call('HSET', WORKER_TASK_VERSIONS, worker, pack(task_versions)) end
   if fault then call('HSET', WORKER_FAULTS, worker, pack(fault)) end
   if retentions then call('HSET', WORKER_RETENTIONS, worker, pack(retentions)) end
+  if takes_requests then call('HSET', WORKER_TAKES_REQUESTS, worker, 1) end
+  if quiet then call('HSET', QUIET_WORKERS, worker, 1) end
   -- Older processes leave these behind when they delete a worker.
   for _, key in ipairs({
     WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS, WORKER_TASK_VERSIONS, WORKER_FAULTS, WORKER_RETENTIONS,
+    WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS,
   }) do
     for _, other in ipairs(call('HKEYS', key)) do
       if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end

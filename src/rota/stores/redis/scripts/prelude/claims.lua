@@ -8,6 +8,7 @@ local function unpaused(queues)
     local ends_at = cmsgpack.unpack(pauses[at + 1])[2]
     paused[pauses[at]] = not ends_at or ends_at > now
   end
+  if paused['\31all queues'] then return rest end -- `rota.rules.pauses.ALL_QUEUES`
   for _, queue in ipairs(queues) do
     if not paused[queue] then rest[#rest + 1] = queue end
   end

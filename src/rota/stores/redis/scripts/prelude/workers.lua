@@ -17,6 +17,11 @@ local WORKER_TASK_VERSIONS = base .. ':worker_task_versions'
 local WORKER_FAULTS = base .. ':worker_faults'
 local WORKER_RETENTIONS = base .. ':worker_retentions'
 
+-- The workers that take requests, the last request to each, and those that have stopped claiming on request.
+local WORKER_TAKES_REQUESTS = base .. ':worker_takes_requests'
+local WORKER_REQUESTS = base .. ':worker_requests'
+local QUIET_WORKERS = base .. ':quiet_workers'
+
 -- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
@@ -75,6 +80,9 @@ local function delete_worker(worker)
   call('HDEL', WORKER_TASK_VERSIONS, worker)
   call('HDEL', WORKER_FAULTS, worker)
   call('HDEL', WORKER_RETENTIONS, worker)
+  call('HDEL', WORKER_TAKES_REQUESTS, worker)
+  call('HDEL', WORKER_REQUESTS, worker)
+  call('HDEL', QUIET_WORKERS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)

@@ -1,0 +1,162 @@
+"""Asking running workers to be quiet, to resume or to stop, and waiting until they have."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Iterator, Sequence
+from datetime import timedelta
+from typing import Protocol, TypeVar
+
+from msgspec import Struct
+
+from rota._utils.clock import SECOND, Micros, monotonic, to_duration
+from rota._utils.formats import plural
+from rota._utils.threads import sleep
+from rota.errors import ConfigError, NotSupported, RotaError, WaitTimeout
+from rota.model import Filter, State, WorkerRow
+from rota.model.states import WorkerRequest
+from rota.rules.options import check_flag
+from rota.rules.pauses import EVERY
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+
+T = TypeVar("T")
+Timeout = float | timedelta | str | None
+_POLL_INTERVAL = 0.25
+_MAX_NAMED = 5
+_VERBS = {WorkerRequest.QUIET: "be quiet", WorkerRequest.RESUME: "resume", WorkerRequest.STOP: "stop"}
+
+
+class App(Protocol):
+    """The part of `Rota` that requests need."""
+
+    @property
+    def store(self) -> Store: ...
+
+    def now(self) -> Micros | None: ...
+
+    async def _in_thread(self, call: Callable[[], T], /) -> T: ...
+
+
+class Asked(Struct, frozen=True):
+    """The workers for which a request was stored, and those that it addressed in vain."""
+
+    request: WorkerRequest
+    workers: list[WorkerRow]
+    unable: list[WorkerRow]
+
+    @property
+    def description(self) -> str:
+        """The change, for the audit log."""
+        return f"asked {describe_workers(self.workers)} to {_VERBS[self.request]}"
+
+    def check(self) -> None:
+        """Raise `NotSupported` if a worker is unable."""
+        by_reason: dict[str, list[WorkerRow]] = {}
+        for worker in self.unable:
+            by_reason.setdefault(_why_unable(worker), []).append(worker)
+        verb = _VERBS[self.request]
+        if parts := [f"{describe_workers(each)} cannot be asked to {verb}: {why}" for why, each in by_reason.items()]:
+            raise NotSupported("; ".join([*parts, self.description] if self.workers else parts))
+
+
+def steer(app: App, request: WorkerRequest, name: str, wait: bool, timeout: Timeout) -> list[WorkerRow]:
+    """Make a request, and optionally wait for it. See `Rota.quiet_workers`."""
+    deadline = deadline_of(wait, timeout)
+    asked = ask(app, request, name)
+    asked.check()
+    if wait:
+        wait_for(app, asked, deadline)
+    return asked.workers
+
+
+async def asteer(app: App, request: WorkerRequest, name: str, wait: bool, timeout: Timeout) -> list[WorkerRow]:
+    """Like `steer`. The wait occupies no thread, so that it can be cancelled."""
+    deadline = deadline_of(wait, timeout)
+    asked = await app._in_thread(lambda: ask(app, request, name))
+    asked.check()
+    delays = _delays(app, asked, deadline)
+    while wait and (seconds := await app._in_thread(lambda: next(delays, None))) is not None:
+        await sleep(seconds)
+    return asked.workers
+
+
+def deadline_of(wait: bool, timeout: Timeout) -> float:
+    """Return when a wait ends, from `monotonic`. Raises `ConfigError`."""
+    check_flag("wait", wait)
+    if timeout is not None and not wait:
+        raise ConfigError("a timeout has no effect without waiting: add wait=True, or --wait on the command line")
+    return math.inf if timeout is None else monotonic() + to_duration(timeout, "timeout") / SECOND
+
+
+def ask(app: App, request: WorkerRequest, name: str) -> Asked:
+    """Store a request for the live workers with this name or id, or for all. Raises `ConfigError` for an unknown name."""
+    store = extended(app.store, needs="ask_workers")
+    present = app.now() or store.vitals().now
+    live = [each for each in store.workers() if each.lease_until > present and not (each.reported_fault or each.outdated)]
+    addressed = [each for each in live if name in (EVERY, each.name, each.id)]
+    if not addressed and name != EVERY:
+        known = f"the store has {describe_workers(live)}" if live else "none is running"
+        raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
+    ids = [each.id for each in addressed if not each.crashed and not (request is WorkerRequest.RESUME and each.stopping)]
+    stored = set(store.ask_workers(ids, request)) if ids else set()
+    if request is WorkerRequest.RESUME:  # a worker that takes no requests is never quiet
+        resumed = [each for each in addressed if each.id in stored]
+        return Asked(request, resumed, [] if name == EVERY or resumed else addressed)
+    unable = [each for each in addressed if each.crashed or not each.takes_requests]
+    # A worker for which nothing was stored is stopping or has just left, which is as good as obeying.
+    return Asked(request, [each for each in addressed if each not in unable], unable)
+
+
+def wait_for(app: App, asked: Asked, deadline: float) -> None:
+    """Wait until each worker has obeyed or left. Raises `WaitTimeout`, or `RotaError` if one will not obey."""
+    for seconds in _delays(app, asked, deadline):
+        time.sleep(seconds)
+
+
+def describe_workers(workers: Sequence[WorkerRow]) -> str:
+    """Return the names of workers, for messages."""
+    names = sorted(each.name for each in workers)
+    if len(names) == 1:
+        return f"worker {names[0]}"
+    return f"{plural(len(names), 'worker')} ({', '.join(names[:_MAX_NAMED])}{', …' if names[_MAX_NAMED:] else ''})"
+
+
+def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
+    """Read the workers and yield the seconds until the next read, until all have obeyed."""
+    store, ids = app.store, {each.id for each in asked.workers}
+    while ids:
+        present = app.now() or store.vitals().now
+        pending = [
+            each for each in store.workers() if each.claims_as in ids and _is_pending(store, each, asked.request, present)
+        ]
+        if not (ids := {each.claims_as for each in pending}):
+            return
+        if (left := deadline - monotonic()) <= 0:
+            raise WaitTimeout(
+                f"the wait for {describe_workers(pending)} to {_VERBS[asked.request]} has timed out. "
+                "The request stays in force; see the running jobs with rota workers"
+            )
+        yield min(left, _POLL_INTERVAL)
+
+
+def _is_pending(store: Store, worker: WorkerRow, request: WorkerRequest, now: Micros) -> bool:
+    if worker.lease_until <= now:
+        raise RotaError(f"worker {worker.name} has lost its lease, so it may not have obeyed: check its process")
+    if worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP):
+        raise RotaError(f"worker {worker.name} has since got the request {worker.request!r}: see rota audit")
+    if request is WorkerRequest.RESUME:
+        return worker.quiet
+    if request is WorkerRequest.STOP or worker.claims:
+        return True
+    return bool(previews(store).find(Filter((State.RUNNING,), worker=worker.claims_as), 1))
+
+
+def _why_unable(worker: WorkerRow) -> str:
+    if worker.crashed:
+        return "an embedded worker that has crashed takes no request until it has restarted, so ask again"
+    if not worker.takes_requests:
+        return "workers of Rota 0.3.0 or earlier, run_one and drain take no requests, so send the process SIGTERM"
+    return "a shutdown cannot be undone, so start a new worker"

@@ -1,0 +1,13 @@
+-- flags: none
+-- Store a request for those of these workers that take requests: [now, workers, request]. Only a stop follows a stop. Returns
+-- their ids.
+
+local request, asked = input[3], {}
+for _, worker in ipairs(input[2]) do
+  local able = call('HEXISTS', WORKERS, worker) == 1 and call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1
+  if able and (request == 'stop' or call('HGET', WORKER_REQUESTS, worker) ~= 'stop') then
+    call('HSET', WORKER_REQUESTS, worker, request)
+    asked[#asked + 1] = pack(worker)
+  end
+end
+return done(list(asked))
