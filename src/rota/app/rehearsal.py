@@ -13,8 +13,6 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, NoReturn
 
-from msgspec.structs import replace
-
 from rota._utils.clock import SECOND, machine_now
 from rota._utils.contexts import copy_without
 from rota._utils.write_guard import refusing_in_all_threads
@@ -29,6 +27,7 @@ from rota.model import NEVER, Claimed, Filter, JobRow, State
 from rota.model.control import Suspend
 from rota.model.rehearsal import Finding, RehearsedJob, Verdict
 from rota.model.states import UNFINISHED
+from rota.model.workers import claimed_from
 from rota.rules.suggestions import did_you_mean
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.task import Task
@@ -108,8 +107,7 @@ class _Rehearsal:
         """Return the job as its next claim would. A running one is released first, which uses no attempt."""
         due = (self._app.now() or machine_now()) if row.due == NEVER else row.due
         excused = row.excused + (row.state is State.RUNNING)
-        job = Claimed(row.id, row.task, row.queue, row.args, row.claim + 1, excused, row.max_attempts, row.priority, due)
-        return replace(job, key=row.key, context=row.context, created_at=row.created_at, fair=row.fair, version=version)
+        return claimed_from(row, claim=row.claim + 1, excused=excused, due=due, version=version)
 
     def _check_arguments(self, row: JobRow, job: Claimed, task: Task[..., Any, Any]) -> Finding:
         """Decode the arguments, with the outputs of other jobs once those have finished."""

@@ -18,6 +18,7 @@ from rota.django.codec import decode_call
 from rota.django.framework import TaskError, TaskResult, TaskResultStatus
 from rota.django.task import unvalidated_copy
 from rota.model import AttemptRow, Failure, JobRow, State
+from rota.model.workers import row_of_claimed
 from rota.tasks.current_job import CurrentJob, attempt_of
 
 _STATUSES = {
@@ -103,11 +104,8 @@ def stored_result(task: Any, alias: str, row: JobRow, attempts: Sequence[Attempt
 def row_of(job: CurrentJob, state: State) -> JobRow:
     """Return the record of a job in this worker, without reading the store."""
     claimed, now = job._claimed, machine_now()
-    return JobRow(
-        claimed.id, claimed.task, claimed.queue, state, claimed.priority, claimed.due, claimed.due, claimed.claim,
-        claimed.excused, claimed.max_attempts, claimed.args, claimed.key, job.worker,
-        claimed_at=now - getattr(attempt_of(job), "took", 0), finished_at=now,
-    )  # fmt: skip
+    started = now - getattr(attempt_of(job), "took", 0)
+    return row_of_claimed(claimed, state=state, created_at=claimed.due, worker=job.worker, claimed_at=started, finished_at=now)
 
 
 def _error(failure: Failure) -> Any:

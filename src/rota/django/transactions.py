@@ -18,6 +18,7 @@ from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
 from rota.errors import JobNotFound, NotSupported, StoreError
 from rota.model import AttemptRow, Inserted, JobRow, NewJob, State
+from rota.model.jobs import row_of_new
 from rota.rules.options import Options
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.chunks import peek
@@ -176,5 +177,4 @@ def _has_attempt_rows(row: JobRow) -> bool:
 
 
 def _pending_row(job: NewJob) -> JobRow:
-    due = job.run_at or 0
-    return JobRow(job.id, job.task, job.queue, State.QUEUED, job.priority, due, 0, 0, 0, job.max_attempts, job.args, job.key)
+    return row_of_new(job, 0, state=State.QUEUED, due=job.run_at or 0)

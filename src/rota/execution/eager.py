@@ -18,7 +18,6 @@ from rota.model import (
     AttemptRow,
     Cancelled,
     Changed,
-    Claimed,
     Completion,
     Edit,
     Failed,
@@ -30,7 +29,9 @@ from rota.model import (
     Transition,
     Waiting,
 )
+from rota.model.jobs import row_of_new
 from rota.model.logs import LogRow
+from rota.model.workers import claimed_from
 from rota.rules.explain import Explanation, explain
 from rota.rules.messages import NO_MESSAGES
 from rota.stores.base.waiter import Waiter
@@ -129,22 +130,14 @@ def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micr
             with task.client.app.runtime.inline(needs_loop=task.is_coroutine):
                 row, attempts = _run(new, task, now)
         else:
-            row, attempts = _cancelled_row(new, cancel_reason, now), []
+            row, attempts = row_of_new(new, now, state=State.CANCELLED, due=now, finished_at=now, reason=cancel_reason), []
         workflows.finished(row)
         return Job(EagerJobClient(app, row, attempts, workflows.waiting([new.id]).get(new.id)), new.id, row)
 
 
-def _cancelled_row(new: NewJob, reason: str, now: Micros) -> JobRow:
-    row = JobRow(
-        new.id, new.task, new.queue, State.CANCELLED, new.priority, now, now, 0, 0, new.max_attempts, new.args, new.key
-    )
-    return replace(row, finished_at=now, reason=reason, context=new.context)
-
-
 def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, list[AttemptRow]]:
-    claimed = Claimed(new.id, new.task, new.queue, new.args, 1, 0, new.max_attempts, new.priority, now, new.key, 0, new.context)
-    claimed = replace(claimed, created_at=now, expires_in=None if new.expires_at is None else new.expires_at - now)
-    claimed = replace(claimed, version=task.version if task.version > 1 else None)
+    row = row_of_new(new, now, due=now, claim=1, version=task.version if task.version > 1 else None)
+    claimed = claimed_from(row, expires_in=None if new.expires_at is None else new.expires_at - now)
     attempt = Attempt(claimed, task)
     outcome = perform_inline(attempt)
     if attempt.finishing and isinstance(outcome, Succeeded):
@@ -154,33 +147,21 @@ def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, l
     with AfterHooks(task.hooks, task.client.restore_context) as after:
         after.ended(attempt, Failed(outcome.failure) if isinstance(outcome, Again) else outcome)  # there are no retries
     attempt.free_error()
-    return _row(new, attempt, outcome, event, now), _attempts(attempt, outcome, event, now)
+    return _row(row, attempt, outcome, event, now), _attempts(attempt, outcome, event, now)
 
 
-def _row(new: NewJob, attempt: Attempt, outcome: Outcome, event: Event, now: Micros) -> JobRow:
+def _row(row: JobRow, attempt: Attempt, outcome: Outcome, event: Event, now: Micros) -> JobRow:
     succeeded = isinstance(outcome, Succeeded)
     not_retried = f"{event.kind}: eager mode runs a job once"
-    return JobRow(
-        id=new.id,
-        task=new.task,
-        queue=new.queue,
+    return replace(
+        row,
         state=State.SUCCEEDED if succeeded else State.CANCELLED if isinstance(outcome, Cancelled) else State.FAILED,
-        priority=new.priority,
-        due=now,
-        created_at=now,
-        claim=1,
-        excused=0,
-        max_attempts=new.max_attempts,
-        args=new.args,
-        key=new.key,
         claimed_at=now,
         finished_at=now + attempt.took,
         took=attempt.took,
         result=outcome.result if isinstance(outcome, Succeeded) else None,
         reason=outcome.reason if isinstance(outcome, Succeeded) else event.reason or not_retried,
         progress=attempt.progress,
-        key_waiting=new.key_waiting,
-        context=new.context,
         version=attempt.job.version,
     )
 

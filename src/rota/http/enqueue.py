@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 import msgspec
 from msgspec import Meta, Raw, Struct
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
@@ -31,7 +31,8 @@ from rota.http.context import Context, respond
 from rota.http.idempotency import HEADER, IdempotentRequest, look_up
 from rota.http.problems import HttpError
 from rota.http.scopes import may_follow, owned, scoped_options
-from rota.model import JobRow, NewJob, State
+from rota.model import JobRow, NewJob
+from rota.model.jobs import row_of_new
 from rota.rules.pending_requests import KEY_PREFIX
 from rota.stores.fallback import extended, implements
 from rota.stores.shared.chunks import is_linked
@@ -244,11 +245,7 @@ def _unread(app: Rota, stored: Job[Any], job: NewJob | None) -> JobRow | str:
     """
     if job is None or (stored.existed and (job.key_for or job.request)):
         return stored.id
-    id, now = stored.id, app.now() or machine_now()
-    due = now + job.delay if job.run_at is None else job.run_at
-    state = State.SCHEDULED if due > now or job.after else State.QUEUED
-    row = JobRow(id, job.task, job.queue, state, job.priority, due, now, 0, 0, job.max_attempts, job.args, job.key)
-    return replace(row, context=job.context, sequence=job.sequence, halt=job.halt, fair=job.fair)
+    return row_of_new(job, app.now() or machine_now(), id=stored.id)
 
 
 def _split(body: bytes) -> tuple[list[Raw], bool]:

@@ -14,6 +14,7 @@ from rota.errors import ConfigError
 from rota.http.access import SCOPED_OPTIONS, Grant
 from rota.http.problems import HttpError
 from rota.model import JobRow, NewJob
+from rota.model.jobs import json_keys
 from rota.rules.options import NAME_LIMIT, check_name
 from rota.tasks.job_record import Record
 from rota.tasks.metadata import with_member
@@ -23,12 +24,7 @@ PREFIX = "rota.user:"
 _OWNER = "rota.user"
 """The member of a job's context that has the user of the restricted grant which enqueued it."""
 
-SHOWN_TO_ALL = (
-    *("id", "task", "queue", "status", "priority", "attempt", "max_attempts", "created_at", "run_at", "expires_at"),
-    *("debounce", "cancelling", "waits_for", "halt", "version"),
-)
-SHOWN_TO_SENDER = ("args", "kwargs", "key", "sequence", "fair")
-SHOWN_TO_READER = ("context", "started_at", "finished_at", "took", "reason", "result", "progress", "worker", "held_by")
+SHOWN_TO_ALL, SHOWN_TO_SENDER, SHOWN_TO_READER = map(json_keys, ("all", "sender", "reader"))
 """The fields of a job by who gets them. A grant that may read or list the job gets all, and others get empty values."""
 
 

@@ -5,6 +5,9 @@ Records are plain values. Timestamps and durations are in microseconds, ids are 
 
 from __future__ import annotations
 
+from enum import Flag, auto
+from typing import Any, Literal, NamedTuple
+
 from msgspec import Struct
 
 from rota._utils.clock import Micros
@@ -215,6 +218,95 @@ class JobRow(Struct, frozen=True):
     def earliest(self) -> Micros:
         """The due time or, while the job waits for other jobs, the earliest time at which it may start."""
         return (self.not_before or self.created_at) if self.blocked else self.due
+
+
+class Is(Flag):
+    """What holds for a field of `JobRow`."""
+
+    GIVEN = auto()
+    """It is stored as the `NewJob` has it, and a manual retry keeps it."""
+    UNFINISHED = auto()
+    """An unfinished job has it."""
+    FINISHED = auto()
+    """A finished job has it."""
+    REPLACED = auto()
+    """A debounced call overwrites it with its own."""
+    CLAIMED = auto()
+    """The worker needs it, so `Claimed` has it too."""
+
+
+class Field(NamedTuple):
+    """A row of `FIELDS`."""
+
+    traits: Is
+    shown_to: Literal["all", "sender", "reader"] | None
+    """Which callers of the HTTP API get it: all, also the one that enqueued the job, or only those who may read the job."""
+    json: tuple[str, ...] = ()
+    """Its keys in the job's JSON form, unless it is shown under its own name."""
+
+
+_KEPT = Is.UNFINISHED | Is.FINISHED
+_OPTION = Is.GIVEN | _KEPT
+
+FIELDS = {
+    "id": Field(_OPTION | Is.CLAIMED, "all"),
+    "task": Field(_OPTION | Is.CLAIMED, "all"),
+    "queue": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "all"),
+    "state": Field(_KEPT, "all", ("status",)),
+    "priority": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "all"),
+    "due": Field(_KEPT | Is.CLAIMED, "all", ("run_at",)),
+    "created_at": Field(_KEPT | Is.CLAIMED, "all"),
+    "claim": Field(_KEPT | Is.CLAIMED, "all", ("attempt",)),
+    "excused": Field(_KEPT | Is.CLAIMED, None),
+    "max_attempts": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "all"),
+    "args": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "sender", ("args", "kwargs")),
+    "key": Field(_OPTION | Is.CLAIMED, "sender"),
+    "worker": Field(_KEPT, "reader"),
+    "claimed_at": Field(_KEPT, "reader", ("started_at",)),
+    "finished_at": Field(Is.FINISHED, "reader"),
+    "took": Field(Is.FINISHED, "reader"),
+    "result": Field(Is.FINISHED, "reader"),
+    "reason": Field(_KEPT, "reader"),
+    "progress": Field(_KEPT, "reader"),
+    "cancelling": Field(Is.UNFINISHED, "all"),
+    "held_by": Field(Is.UNFINISHED, "reader"),
+    "key_waiting": Field(_OPTION, None),
+    "context": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "reader"),
+    "expires_at": Field(Is.UNFINISHED, "all"),
+    "replaced": Field(Is.UNFINISHED, "all", ("debounce",)),
+    "max_due": Field(Is.UNFINISHED, "all", ("debounce",)),
+    "waits": Field(Is.UNFINISHED, "all", ("waits_for",)),
+    "not_before": Field(Is.UNFINISHED, None),
+    "sequence": Field(_OPTION, "sender"),
+    "halt": Field(_OPTION, "all"),
+    "listening": Field(Is.UNFINISHED, None),
+    "fair": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "sender"),
+    "version": Field(_KEPT | Is.CLAIMED, "all"),
+    "cancelled_by": Field(Is.FINISHED, None),
+}
+"""The fields of `JobRow`, in its order. The stores' column lists and records, and the JSON views, come from this table."""
+
+
+def fields(traits: Is) -> tuple[str, ...]:
+    """Return the names of the fields that have all these traits."""
+    return tuple(name for name, field in FIELDS.items() if traits in field.traits)
+
+
+def json_keys(shown_to: str) -> tuple[str, ...]:
+    return tuple(
+        dict.fromkeys(key for name, each in FIELDS.items() if each.shown_to == shown_to for key in each.json or [name])
+    )
+
+
+_GIVEN = fields(Is.GIVEN)
+
+
+def row_of_new(job: NewJob, now: Micros, **changes: Any) -> JobRow:
+    """Return the row of a job that is inserted now, as far as that is known without a store."""
+    due = now + job.delay if job.run_at is None else job.run_at
+    state = State.SCHEDULED if due > now or job.after else State.QUEUED
+    first: dict[str, Any] = {"state": state, "due": due, "created_at": now, "claim": 0, "excused": 0}
+    return JobRow(**{name: getattr(job, name) for name in _GIVEN} | first | changes)
 
 
 @like_dataclass

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Mapping
+from typing import Any
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
+from rota.model.jobs import Is, JobRow, fields
 from rota.model.legacy_causes import fault_in
 from rota.model.limits import Charge, FastClaim, Handover, Permits, PlainOnly, Reserved
 from rota.model.outcomes import Outcome
@@ -256,6 +258,19 @@ class Claimed(Struct, frozen=True, gc=False):
     @property
     def attempt(self) -> int:
         return self.claim - self.excused
+
+
+_CLAIMED = fields(Is.CLAIMED)
+
+
+def claimed_from(row: JobRow, **changes: Any) -> Claimed:
+    """Return a job as a worker would have it, for code that makes no claim."""
+    return Claimed(**{name: getattr(row, name) for name in _CLAIMED} | changes)
+
+
+def row_of_claimed(job: Claimed, **changes: Any) -> JobRow:
+    """Return what a worker knows of a job's row. `changes` must have its state."""
+    return JobRow(**{name: getattr(job, name) for name in _CLAIMED} | changes)
 
 
 class Completion(Struct, frozen=True, gc=False):

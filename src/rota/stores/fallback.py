@@ -112,11 +112,10 @@ def check_options(store: Store, job: NewJob) -> None:
         (job.sequence, "links", "sequence"),
         (job.fair, "backlogs", "fair"),
         (job.key_for, "find_keys", "key_until"),
+        (job.halt, "signal", "halt"),
     ):
         if used and not implements(store, method):
             raise NotSupported(f"the store {store.url} does not support `{name}`: omit it for {job.task}, or use another store")
-    if job.halt and not implements(store, "signal"):
-        raise NotSupported(f"the store {store.url} does not support `halt`: omit it for {job.task}, or use another store")
 
 
 def checked_jobs(store: Store, jobs: Iterable[NewJob]) -> Iterable[NewJob]:

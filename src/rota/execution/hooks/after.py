@@ -14,6 +14,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
 from rota.execution.logs.saver import save_late_warning
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
+from rota.model.workers import claimed_from
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
 from rota.tasks.current_job import CurrentJob, attempt_of, enter
@@ -164,5 +165,4 @@ def _claimed(job: Lost, row: JobRow | None) -> Claimed:
     """Reconstruct the job as the lost attempt had claimed it."""
     if row is None:
         return Claimed(job.id, job.task, job.queue, "{}", job.attempt, 0, job.attempt)
-    known = (row.max_attempts, row.priority, row.due, row.key, 0, row.context, row.created_at)
-    return Claimed(job.id, job.task, job.queue, row.args, job.attempt, 0, *known, version=row.version)
+    return claimed_from(row, claim=job.attempt, excused=0)

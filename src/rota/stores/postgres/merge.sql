@@ -96,7 +96,7 @@ with recursive
     select j.*
     from merged
     cross join lateral (
-        select {candidate_columns}
+        select {candidate_columns}, held_limit, held_key
         from rota_jobs
         where id = merged.id
         for update

@@ -162,10 +162,12 @@ select id
 from (select id, sum(size) over (rows unbounded preceding) - size as before from listed) as sized
 where before < :max_bytes
 
--- fragment: claimed_columns
--- The fields of `Claimed`.
-id, task, queue, args, claim, excused, max_attempts, priority, due, key, looks, context, created_at, expires_at - (select :now),
-fair, losses, version, coalesce(spared, 0) as spared
+-- fragment: claimed.expires_in
+-- `claimed_columns` are the fields of `Claimed`.
+expires_at - (select :now)
+
+-- fragment: claimed.spared
+coalesce(spared, 0) as spared
 
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
@@ -608,11 +610,18 @@ select 1 from rota_rooms as r where {partition_is_due} limit 1
 -- The partitions that `any_partition_due` finds, locked. Those that are already locked are skipped.
 select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit for update skip locked
 
--- fragment: candidate_columns
--- What `claimed_columns` reads, as it will be after the claim, and the partition that last held the job.
-id, task, queue, args, claim + 1 as claim, excused, max_attempts, priority, due,
-case when key_waiting then null else key end as key, looks, context, created_at, expires_at, fair, losses, version,
-coalesce(spared, 0) as spared, held_limit, held_key
+-- fragment: candidate.claim
+-- `candidate_columns` are what `claimed_columns` reads, as it will be after the claim.
+claim + 1 as claim
+
+-- fragment: candidate.key
+case when key_waiting then null else key end as key
+
+-- fragment: candidate.expires_in
+expires_at
+
+-- fragment: candidate.spared
+coalesce(spared, 0) as spared
 
 -- name: candidates
 -- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
@@ -621,7 +630,7 @@ with listed as (
     select first.*
     from unnest(:queues) as q (name)
     cross join lateral (
-        select {candidate_columns}
+        select {candidate_columns}, held_limit, held_key
         from rota_jobs
         where queue = q.name and state = 'queued' and worker is null
         order by priority desc, due, id

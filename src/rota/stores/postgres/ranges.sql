@@ -156,7 +156,7 @@ cross join lateral (
     select j.*
     from {each_range}
     cross join lateral (
-        select {candidate_columns}
+        select {candidate_columns}, held_limit, held_key
         from rota_jobs
         where {in_range} and task <> all(q.tasks)
         order by due, id

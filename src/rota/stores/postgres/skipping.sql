@@ -10,7 +10,7 @@ from (
     offset 0
 ) as q
 cross join lateral (
-    select {candidate_columns}
+    select {candidate_columns}, held_limit, held_key
     from rota_jobs
     where queue = q.name and state = 'queued' and worker is null and task <> all(q.tasks)
     order by priority desc, due, id

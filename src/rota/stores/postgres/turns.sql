@@ -22,7 +22,7 @@ union all
 with listed as (
     select j.*
     from unnest(:ids) as chosen (job)
-    cross join lateral (select {candidate_columns} from rota_jobs where id = chosen.job offset 0) as j
+    cross join lateral (select {candidate_columns}, held_limit, held_key from rota_jobs where id = chosen.job offset 0) as j
 )
 {candidates_within_max_bytes}
 

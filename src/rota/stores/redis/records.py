@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from operator import itemgetter
-from typing import assert_never
+from operator import attrgetter, itemgetter
+from typing import assert_never, get_type_hints
 
 from msgspec import Struct, json, msgpack
 from msgspec.structs import replace
@@ -33,6 +33,7 @@ from rota.model import (
     WorkerRow,
 )
 from rota.model.batches import Group, group_in
+from rota.model.jobs import FIELDS, Is, fields
 from rota.model.lasting_keys import REQUEST_SPAN
 from rota.model.queries import VersionCount
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
@@ -109,10 +110,20 @@ class JobReply(Struct, array_like=True, frozen=True, gc=False):
 Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
-_ARGS, _CONTEXT, _RESULT, _REASON, _PROGRESS = (
-    str(Fields.__struct_fields__.index(name) + 1) for name in ("args", "context", "result", "reason", "progress")
-)
-"""The numbers of the fields whose text may be stored out of line."""
+NUMBERS = {name: number for number, name in enumerate(Fields.__struct_fields__, 1)}
+"""The index of each field in Lua."""
+_TEXTS = {name: str(NUMBERS[name]) for name in ("args", "context", "result", "reason", "progress")}
+"""The fields whose text may be stored out of line, with their names there."""
+_ARGS, _CONTEXT = _TEXTS["args"], _TEXTS["context"]
+STORED = tuple(name for name in FIELDS if name not in ("id", "held_by"))
+"""The fields of `JobRow` that `Fields` has under the same name. A false one is stored as nil."""
+_stored = attrgetter(*STORED)
+_FLAGS = [name for name, hint in get_type_hints(JobRow).items() if hint is bool]
+_OPTIONS = {
+    name: NUMBERS[name] for name in fields(Is.GIVEN) if name not in (*BASIC_FIELDS, "key", "key_waiting", "context", "sequence")
+}
+"""The fields of a new job that `add_one` only copies."""
+_REPLACED = [NUMBERS[name] for name in fields(Is.REPLACED) if name not in _TEXTS]
 _PAIR = b"\x92"
 _with_permits = msgpack.Decoder(tuple[JobReply, Permits]).decode
 _job_reply = msgpack.Decoder(JobReply).decode
@@ -207,7 +218,10 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
-    options = (job.expires, job.expires_at, job.replace, job.max_delay, after, job.sequence, job.halt or None, job.fair)
+    copied = {
+        number: value for name, number in _OPTIONS.items() if (value := getattr(job, name)) is not None and value is not False
+    }
+    options = (job.expires, job.expires_at, job.replace and _REPLACED, job.max_delay, after, job.sequence, copied)
     request = (call := job.request) and (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
     return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for, request)
 
@@ -342,42 +356,17 @@ def jobs(reply: bytes) -> list[JobRow]:
 def row(reply: JobReply) -> JobRow:
     """Decode a job, applying the values appended after its fields."""
     job, texts = reply.fields, reply.texts
-    row = JobRow(
-        id=canonical_id(reply.id),
-        task=job.task,
-        queue=job.queue,
-        state=job.state,
-        priority=job.priority,
-        due=_due(job),
-        created_at=job.created_at,
-        claim=job.claim,
-        excused=job.excused,
-        max_attempts=job.max_attempts,
-        args=_text(job.args, _ARGS, texts) or "",
-        key=job.key,
-        worker=job.worker,
-        claimed_at=job.claimed_at,
-        finished_at=job.finished_at,
-        took=job.took,
-        result=_text(job.result, _RESULT, texts),
-        reason=_text(job.reason, _REASON, texts),
-        progress=_text(job.progress, _PROGRESS, texts),
-        cancelling=bool(job.cancelling),
-        held_by=job.partition if job.state is State.HELD else None,
-        key_waiting=bool(job.key_waiting),
-        context=_text(job.context, _CONTEXT, texts),
-        expires_at=job.expires_at,
-        replaced=job.replaced,
-        max_due=job.max_due,
-        waits=job.waits,
-        not_before=job.not_before,
-        sequence=job.sequence,
-        halt=bool(job.halt),
-        listening=bool(job.listening),
-        fair=job.fair,
-        version=job.version,
-        cancelled_by=job.cancelled_by and canonical_id(job.cancelled_by),
-    )
+    values = dict(zip(STORED, _stored(job), strict=True))
+    for name in _FLAGS:
+        values[name] = bool(values[name])
+    for name, field in _TEXTS.items():
+        values[name] = _text(values[name], field, texts)
+    values |= {
+        "due": _due(job),
+        "args": values["args"] or "",
+        "cancelled_by": job.cancelled_by and canonical_id(job.cancelled_by),
+    }
+    row = JobRow(id=canonical_id(reply.id), held_by=job.partition if job.state is State.HELD else None, **values)
     if reply.claim is None:
         return row
     row = replace(row, state=State.RUNNING, claim=reply.claim, worker=reply.worker, claimed_at=reply.claimed_at)

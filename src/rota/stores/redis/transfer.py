@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from msgspec import msgpack
 
@@ -107,20 +108,17 @@ def _exported(
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
-    """Return [id, fields, attempts, links, ticket, kept, uses signals, logs]. `scripts/prelude/base.lua` orders the fields."""
+    """Return [id, fields, attempts, links, ticket, kept, uses signals, logs]."""
     job, start = exported.job, exported.start
+    values: dict[str, Any] = {name: None if (value := getattr(job, name)) is False else value for name in records.STORED}
+    values |= {"plain": False, "looks": exported.looks or None, "partition": job.held_by, "permits": exported.places or None}
+    values |= {"exact": records.exact_digits(job.due), "linked": bool(exported.links) or None}
+    values["cancelled_by"] = job.cancelled_by and records.compact_id(job.cancelled_by)
+    if start is not None:
+        values |= {"start_claim": start.claim, "at_most_once": start.at_most_once or None}
     return (
         records.compact_id(job.id),
-        (
-            *(job.task, job.queue, job.claim, job.excused, False, job.args, job.priority, job.max_attempts, job.created_at),
-            *(job.state, job.due, job.worker, job.claimed_at, job.finished_at, job.took, job.key, job.key_waiting or None),
-            *(exported.looks or None, job.context, job.result, job.reason, job.progress, job.cancelling or None, job.held_by),
-            *(exported.places or None, records.exact_digits(job.due), job.expires_at, job.replaced, job.max_due),
-            *(job.waits, job.not_before, job.sequence, bool(exported.links) or None),
-            *((None, None) if start is None else (start.claim, start.at_most_once or None)),
-            *(job.halt or None, job.listening or None, None, job.fair, None, None, job.version),
-            *(None, job.cancelled_by and records.compact_id(job.cancelled_by)),
-        ),
+        records.Fields(**values),
         [_attempt(each) for each in exported.attempts],
         workflows.encode_links(exported),
         exported.ticket,

@@ -3,19 +3,27 @@
 -- fragment: job_state
 case when worker is null then state else 'running' end
 
--- fragment: unfinished_columns
--- A row of rota_jobs as `rows.job` reads it.
-id, task, queue, {job_state} as state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
-cast(null as bigint) as finished_at, cast(null as bigint) as took, cast(null as text) as result, reason, progress, cancelling,
-case when state = 'held' then held_limit end, case when state = 'held' then held_key end, key_waiting, {context}, expires_at,
-replaced, max_due, waits, not_before, sequence, halt, listening, fair, version, cast(null as text) as cancelled_by
+-- fragment: unfinished.state
+-- `unfinished_columns` and `finished_columns` are a row of rota_jobs and of rota_history as `rows.job` reads it.
+{job_state} as state
 
--- fragment: finished_columns
--- The same for a row of rota_history.
-id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, {args}, key, worker, claimed_at,
-finished_at, took, {result}, reason, progress, false as cancelling, null, null, key_waiting, {context}, cast(null as bigint),
-cast(null as integer), cast(null as bigint), cast(null as integer), cast(null as bigint), sequence, halt, false, fair, version,
-cancelled_by
+-- fragment: unfinished.args
+{args}
+
+-- fragment: unfinished.context
+{context}
+
+-- fragment: unfinished.held_by
+case when state = 'held' then held_limit end
+
+-- fragment: finished.args
+{args}
+
+-- fragment: finished.context
+{context}
+
+-- fragment: finished.result
+{result}
 
 -- fragment: attempt_columns
 claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace, cause
@@ -31,11 +39,9 @@ coalesce({new.run_at}, :now + {new.delay})
 case when coalesce({new.run_at} - :now, {new.delay}) > 0 then 'scheduled' else 'queued' end
 
 -- fragment: insert_jobs
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context,
-                       expires_at, replaced, max_due, fair)
-select {new.id}, {new.task}, {new.queue}, {new.args}, {new.priority}, {new_due}, {new_state}, {new.max_attempts}, {new.key},
-       {new.key_waiting}, :now, {new.context}, coalesce({new.expires_at}, {new.expires} + {new_due}),
-       case when {new.replace} then 0 end, :now + {new.max_delay}, {new.fair}
+insert into rota_jobs ({given_columns}, due, state, created_at, expires_at, replaced, max_due)
+select {new.given_columns}, {new_due}, {new_state}, :now, coalesce({new.expires_at}, {new.expires} + {new_due}),
+       case when {new.replace} then 0 end, :now + {new.max_delay}
 from {each_job}
 
 -- fragment: plain_columns
@@ -55,10 +61,8 @@ worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when
 
 -- fragment: insert_finished
 -- Copies the job `j` to the table of finished jobs. Its state, due time, finish time, duration, result and reason must follow.
-insert into rota_history (id, task, queue, priority, created_at, claim, excused, max_attempts, args, key, key_waiting, worker,
-                          claimed_at, progress, context, halt, ticket, fair, version, state, due, finished_at, took, result, reason)
-select j.id, j.task, j.queue, j.priority, j.created_at, j.claim, j.excused, j.max_attempts, j.args, j.key, j.key_waiting, j.worker,
-       j.claimed_at, j.progress, j.context, j.halt, j.ticket, j.fair, j.version,
+insert into rota_history ({kept_columns}, ticket, state, due, finished_at, took, result, reason)
+select {j.kept_columns}, j.ticket,
 
 -- fragment: own_due
 -- The due time that a job would have if it did not wait for other jobs.
@@ -70,10 +74,8 @@ halt and state = 'failed'
 
 -- fragment: requeue_finished
 -- A halted job returns to its place, where its successor's link is still open.
-insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, claim,
-                       excused, reason, context, fair, version, halt, sequence, ticket, awaited)
-select id, task, queue, args, priority, :now, 'queued', max_attempts, key, key_waiting, created_at, claim, claim, reason, context,
-       fair, version, halt, case when {is_halted} then sequence end,
+insert into rota_jobs ({requeued_columns}, due, state, created_at, claim, excused, reason, version, sequence, ticket, awaited)
+select {requeued_columns}, :now, 'queued', created_at, claim, claim, reason, version, case when {is_halted} then sequence end,
        case when {is_halted} then ticket end, case when {is_halted} then true end
 from rota_history
 where id in :ids

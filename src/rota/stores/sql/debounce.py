@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from msgspec.structs import astuple
+
 from rota._utils.clock import Micros
 from rota.model import NewJob
 from rota.rules.debounce import debounced_due
 from rota.stores.base.dialect import Steps
-from rota.stores.sql.rows import as_json, job_params
+from rota.stores.sql.rows import as_json
 
 
 def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Steps[str | None]:
@@ -27,8 +29,8 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     max_due = None if job.max_delay is None else created_at + job.max_delay
     due = debounced_due(due, wanted, max_due, now)
     expires_at = job.expires_at if job.expires_at is not None or job.expires is None else max(due, now) + job.expires
-    changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls, "fair": job.fair}
-    yield "replace_waiting", {**job_params(job, now), **changes}
+    changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls}
+    yield "replace_waiting", changes | {"jobs": as_json([astuple(job)]), "now": now}
     if callers:
         # Partitions are left to their next recheck: every claim under the limit would wait for the caller's lock.
         yield "lock_holder", key

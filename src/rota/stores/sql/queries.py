@@ -4,6 +4,9 @@ The `.sql` files in this folder hold the queries that every database runs. Those
 queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
 `rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`, and
 `{end.FIELD}` is the index of a field of an `End`.
+
+The lists of a job's columns, such as `{unfinished_columns}`, come from `rota.model.jobs.FIELDS`; see `_lists`.
+In `{LIST_columns}`, a field stands for the column of its name, unless there is a fragment `LIST.FIELD`.
 """
 
 from __future__ import annotations
@@ -14,7 +17,8 @@ from functools import cache
 from pathlib import Path
 from typing import get_args, get_type_hints
 
-from rota.model import NEVER, JobRow, NewJob
+from rota.model import NEVER, Claimed, JobRow, NewJob
+from rota.model.jobs import FIELDS, Is, fields
 from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.sql.outcomes import End
 
@@ -30,11 +34,12 @@ PLAIN = "plain_"
 """Begins the name of the form of a claim query that implements `ClaimRequest.plain_only`."""
 
 _PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
-_NAMED = re.compile(r"^-- (name|fragment): (\w+)\n", re.MULTILINE)
+_NAMED = re.compile(r"^-- (name|fragment): ([\w.]+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
-_CASTS = {int: "::bigint", bool: "::boolean"}
+_ABSENT: dict[object, str] = {int: "cast(null as bigint)", bool: "false"}
+_CASTS: dict[object, str] = {int: "::bigint", bool: "::boolean"}
 _STORES = Path(__file__).parents[1]
 
 
@@ -44,6 +49,7 @@ def load(dialect: str) -> Mapping[str, str]:
     files = [*sorted((_STORES / "sql").glob("*.sql")), *sorted((_STORES / dialect).glob("*.sql"))]
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
     fragments = {name: text for kind, name, text in sections if kind == "fragment"} | _field_fragments(dialect)
+    fragments |= _lists(fragments)
 
     def expand(text: str, suffix: str) -> str:
         return _INCLUDE.sub(lambda found: expand(fragments.get(found[1] + suffix) or fragments[found[1]], suffix), text)
@@ -82,13 +88,52 @@ def statements(text: str) -> list[str]:
     return [part for piece in _STATEMENT_END.split(_COMMENT.sub("", text)) if (part := piece.strip())]
 
 
+def _lists(written: Mapping[str, str]) -> dict[str, str]:
+    """Return the fragments that list a job's fields. The queries name those that need more than a copy themselves."""
+    hints = get_type_hints(JobRow)
+
+    def read(table: Is) -> dict[str, str]:
+        absent = {name: f"{_ABSENT.get(_type(hint), 'cast(null as text)')} as {name}" for name, hint in hints.items()}
+        return {name: name if table in field.traits else absent[name] for name, field in FIELDS.items()}
+
+    def copied(traits: Is, *others: str) -> dict[str, str]:
+        return {name: name for name in fields(traits) if name not in others}
+
+    claimed = {name: name for name in Claimed.__struct_fields__}
+    linked = ("sequence", "halt")  # written with the job's links
+    lists = {
+        "unfinished": read(Is.UNFINISHED) | {"held_key": "held_key"},
+        "finished": read(Is.FINISHED) | {"held_key": "cast(null as text)"},
+        "claimed": claimed,
+        "candidate": claimed,
+        "given": copied(Is.GIVEN, *linked),
+        "requeued": copied(Is.GIVEN | Is.FINISHED, "sequence"),
+        "replaced": copied(Is.REPLACED),
+        "kept": copied(Is.UNFINISHED | Is.FINISHED, "state", "due", "reason", "sequence"),
+        "loaded_unfinished": copied(Is.UNFINISHED, "state", "held_by", "halt", "listening"),
+        "loaded_finished": copied(Is.FINISHED, "halt"),
+    }
+    fragments = {}
+    for kind, columns in lists.items():
+        fragments[f"{kind}_columns"] = ", ".join(written.get(f"{kind}.{name}", text) for name, text in columns.items())
+        fragments[f"j.{kind}_columns"] = ", ".join(f"j.{name}" for name in columns)
+        for record in ("new", "row"):
+            fragments[f"{record}.{kind}_columns"] = ", ".join(f"{{{record}.{name}}}" for name in columns)
+    return fragments
+
+
+def _type(hint: object) -> object:
+    """Return the type of a field, without `None`."""
+    return (*get_args(hint), hint)[0]
+
+
 def _field_fragments(dialect: str) -> dict[str, str]:
     """Return the expression that reads each field of a job, which is sent as a JSON array in the order of its fields."""
     records = {"new": get_type_hints(NewJob), "row": get_type_hints(JobRow) | {"looks": int, "ticket": int}}
     fragments = {f"end.{name}": str(at) for at, name in enumerate(End.__struct_fields__)}
-    for record, fields in records.items():
-        for at, (name, hint) in enumerate(fields.items()):
-            cast = "::uuid" if name == "id" else _CASTS.get((*get_args(hint), hint)[0], "")
+    for record, hints in records.items():
+        for at, (name, hint) in enumerate(hints.items()):
+            cast = "::uuid" if name == "id" else _CASTS.get(_type(hint), "")
             fragments[f"{record}.{name}"] = (
                 f"json_extract(value, '$[{at}]')" if dialect == "sqlite" else f"(job ->> {at}){cast}"
             )

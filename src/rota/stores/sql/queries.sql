@@ -205,7 +205,7 @@ update rota_jobs set key = null where id in :ids
 -- name: replace_waiting
 -- Overwrite a waiting job with a later call, and reset its attempts. A held job is requeued, as its limits may differ now.
 update rota_jobs
-set args = :args, context = :context, fair = :fair, queue = :queue, priority = :priority, max_attempts = :max_attempts,
+set ({replaced_columns}) = (select {new.replaced_columns} from {each_job}),
     due = case when waits > 0 then due else :run_at end, not_before = case when waits > 0 then :run_at end,
     state = case when :run_at > :now or waits > 0 then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
     replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, losses = 0, spared = null, reason = null,
@@ -515,25 +515,15 @@ select id, started, at_most_once from rota_jobs where id in :ids and (at_most_on
 
 -- name: load_unfinished
 -- Import unfinished jobs.
-insert into rota_jobs (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                       claimed_at, reason, progress, cancelling, held_limit, held_key, key_waiting, context, expires_at,
-                       replaced, max_due, waits, not_before, sequence, looks, ticket, halt, listening, fair, version)
-select {row.id}, {row.task}, {row.queue}, case {row.state} when 'running' then 'queued' else {row.state} end, {row.priority},
-       {row.due}, {row.created_at}, {row.claim}, {row.excused}, {row.max_attempts}, {row.args}, {row.key}, {row.worker},
-       {row.claimed_at}, {row.reason}, {row.progress}, {row.cancelling}, {held_by}, {row.key_waiting}, {row.context},
-       {row.expires_at}, {row.replaced}, {row.max_due}, {row.waits}, {row.not_before}, {row.sequence}, {row.looks}, {row.ticket},
-       nullif({row.halt}, false), nullif({row.listening}, false), {row.fair}, {row.version}
+insert into rota_jobs ({loaded_unfinished_columns}, state, held_limit, held_key, halt, listening, looks, ticket)
+select {row.loaded_unfinished_columns}, case {row.state} when 'running' then 'queued' else {row.state} end, {held_by},
+       nullif({row.halt}, false), nullif({row.listening}, false), {row.looks}, {row.ticket}
 from {each_job}
 
 -- name: load_finished
 -- Import finished jobs.
-insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args, key, worker,
-                          claimed_at, finished_at, took, result, reason, progress, key_waiting, context, sequence, halt, ticket,
-                          fair, version, cancelled_by)
-select {row.id}, {row.task}, {row.queue}, {row.state}, {row.priority}, {row.due}, {row.created_at}, {row.claim}, {row.excused},
-       {row.max_attempts}, {row.args}, {row.key}, {row.worker}, {row.claimed_at}, {row.finished_at}, {row.took}, {row.result},
-       {row.reason}, {row.progress}, {row.key_waiting}, {row.context}, {row.sequence}, nullif({row.halt}, false), {row.ticket},
-       {row.fair}, {row.version}, {row.cancelled_by}
+insert into rota_history ({loaded_finished_columns}, halt, ticket)
+select {row.loaded_finished_columns}, nullif({row.halt}, false), {row.ticket}
 from {each_job}
 
 -- name: load_start

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping, Sequence
 from itertools import starmap
 from operator import attrgetter
-from typing import Any, assert_never
+from typing import Any, assert_never, get_args, get_type_hints
 
 import msgspec
 from msgspec.structs import astuple, replace
@@ -50,12 +50,10 @@ MERGE_FROM = 8
 _NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
-_COMMON_COLUMNS = 24
-"""The columns of a job that both tables have, up to its context."""
-_NUMERIC_FIELDS = (
-    *("priority", "due", "created_at", "claim", "excused", "max_attempts", "claimed_at", "finished_at", "took"),
-    *("expires_at", "replaced", "max_due", "waits", "not_before", "version"),
-)
+_HINTS = {name: (*get_args(hint), hint)[0] for name, hint in get_type_hints(JobRow).items()}
+_STATE, _HELD_BY = (JobRow.__struct_fields__.index(name) for name in ("state", "held_by"))
+_FLAGS = [at for at, hint in enumerate(_HINTS.values()) if hint is bool]
+_NUMERIC_FIELDS = [name for name, hint in _HINTS.items() if hint is int]
 _numbers = attrgetter(*_NUMERIC_FIELDS)
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
@@ -308,11 +306,15 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 
 
 def job(row: Row) -> JobRow:
-    *fields, cancelling, limit, key, key_waiting, context = row[:_COMMON_COLUMNS]
-    fields[3] = State(row[3])
-    *rest, halt, listening, fair, version, cancelled_by = row[_COMMON_COLUMNS:]
-    fields += [bool(cancelling), None if limit is None else (limit, key), bool(key_waiting), context, *rest]
-    fields += [bool(halt), bool(listening), fair, version, cancelled_by]
+    """Convert `unfinished_columns` or `finished_columns`: the fields in their order, and the key for `held_by`."""
+    *fields, held_key = row
+    if len(fields) != len(_HINTS):
+        raise ValueError(f"a job's row has {len(row)} columns instead of {len(_HINTS) + 1}")
+    fields[_STATE] = State(fields[_STATE])
+    if fields[_HELD_BY] is not None:
+        fields[_HELD_BY] = fields[_HELD_BY], held_key
+    for at in _FLAGS:
+        fields[at] = bool(fields[at])
     return JobRow(*fields)
 
 

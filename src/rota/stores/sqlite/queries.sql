@@ -112,10 +112,20 @@ select json_group_array(job) from merged
 select json_group_array(rowid)
 from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
 
--- fragment: claimed_columns
--- The fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
-id, task, queue, case when length(args) < :max_inline then args end, claim + 1, excused, max_attempts, priority, due,
-case when key_waiting then null else key end, looks, context, created_at, expires_at - :now, fair, losses, version,
+-- fragment: claimed.args
+-- `claimed_columns` are the fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
+case when length(args) < :max_inline then args end
+
+-- fragment: claimed.claim
+claim + 1
+
+-- fragment: claimed.key
+case when key_waiting then null else key end
+
+-- fragment: claimed.expires_in
+expires_at - :now
+
+-- fragment: claimed.spared
 coalesce(spared, 0)
 
 -- name: claim

@@ -33,6 +33,7 @@ from rota.testing.contract.edits import Editing, EditingHeld
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
 from rota.testing.contract.fences import Fences
+from rota.testing.contract.fields import EveryField
 from rota.testing.contract.guards import StateGuards
 from rota.testing.contract.held_jobs import HeldJobs
 from rota.testing.contract.history import History
@@ -91,6 +92,7 @@ class StoreContract(
     Keys,
     LastingKeys,
     Debounce,
+    EveryField,
     Expiry,
     Dependencies,
     DependencyEnds,

@@ -65,7 +65,7 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then notify() end
 end
 
-local REQUEST = 22
+local REQUEST = 21
 local requests, changed = {}, {}
 
 -- Like `add_one`, for a call of a request. A request may span several scripts of one transaction.

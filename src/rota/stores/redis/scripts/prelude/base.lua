@@ -31,7 +31,8 @@ if lock_error then return redis.error_reply(lock_error) end
 -- `allocates-memory` skips it and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
--- A job is a MessagePack array stored under its id, ending at the last field that is set. `true` in a text field means that the
+-- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same
+-- order. A script keeps the fields after those that it knows. `true` in a text field means that the
 -- text is long and stored out of line, so that state changes need not copy it.
 --
 -- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. Its usual transitions are
@@ -51,7 +52,6 @@ local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
 local START_CLAIM, AT_MOST_ONCE = 34, 35
 local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
-local FIELDS = 44
 
 -- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
 -- a longer record of an attempt, and deletes the texts with the job.

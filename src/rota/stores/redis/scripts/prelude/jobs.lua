@@ -25,8 +25,7 @@ local function runs_plain(job)
 end
 
 local function pack_job(job)
-  local last = FIELDS
-  while job[last] == nil do last = last - 1 end
+  local last = table.maxn(job)
   return array(last) .. pack(unpack(job, 1, last))
 end
 

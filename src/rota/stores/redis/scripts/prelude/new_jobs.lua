@@ -3,7 +3,7 @@
 local EXPIRY_VERSION = 2
 
 -- Fields of a new job as `records.encode_job` returns it.
-local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER, NEW_KEY_FOR = 1, 2, 4, 9, 11, 17, 21
+local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER, NEW_KEY_FOR = 1, 2, 4, 9, 11, 17, 20
 
 -- Return the id of the job that holds a new job's lasting key, which may be the new job's own.
 local function lasting_holder(new)
@@ -15,8 +15,8 @@ local function new_job_collides(new)
 end
 
 -- Overwrite the waiting job `id` with a new one and return its id. A job that is running or may have steps gives up its key
--- instead, and the result is nil. The due time is that of `rota.rules.debounce`.
-local function replace_holder(id, new, args, context, expires, max_delay)
+-- instead, and the result is nil. The due time is that of `rota.rules.debounce`, and `replaced` has the fields to copy.
+local function replace_holder(id, new, replaced, args, context, expires, max_delay)
   local job = load(id)
   job[KEY_WAITING] = true
   if job[STATE] == 'running' or (job[CLAIM] > 0 and (job[LINKED] or job[SEQUENCE])) then
@@ -32,7 +32,7 @@ local function replace_holder(id, new, args, context, expires, max_delay)
   job[STATE] = due > now and 'scheduled' or 'queued'
   if waiting then Links.make_waiting(job) end
   job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
-  job[QUEUE], job[PRIORITY], job[MAX_ATTEMPTS], job[FAIR] = new[QUEUE], new[PRIORITY], new[MAX_ATTEMPTS], new[FAIR]
+  for _, field in ipairs(replaced) do job[field] = new[field] end
   job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
   job[LOSSES], job[SPARED], job[TASK_VERSION] = nil, nil, nil
   set_text(id, job, ARGS, args)
@@ -46,21 +46,20 @@ end
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
-  local expires, expires_at, replace, max_delay, after, sequence, halt, fair, key_for = unpack(new, 13, 21)
+  local expires, expires_at, replace, max_delay, after, sequence, copied, key_for = unpack(new, 13, 20)
   if load(id) then return nil end
   local holder = lasting_holder(new)
   if holder then return holder ~= id and holder or nil end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
-  if fair then require_version(FAIR_SHARE_VERSION) end
   local job = {}
-  job[FAIR] = fair
+  for field, value in pairs(copied) do job[field] = value end
+  if job[FAIR] then require_version(FAIR_SHARE_VERSION) end
   job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
   job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
   job[EXPIRES] = expires_at or expires and job[DUE] + expires
   job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
-  job[HALT] = halt
   local taken = key_holder(job)
-  if taken and replace then taken = replace_holder(taken, job, args, context, not expires_at and expires, max_delay) end
+  if taken and replace then taken = replace_holder(taken, job, replace, args, context, not expires_at and expires, max_delay) end
   if taken then return taken end
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
