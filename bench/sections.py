@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from bench import estimates
 from bench.figures import Results
+from bench.measures import kill
 
 
 @dataclass(frozen=True)
@@ -133,6 +134,18 @@ SECTIONS = (
             Figure("The base: a plain job, one at a time", "typical cpu", MICROSECONDS),
         ),
         unit="Multiple of a plain job's cost in a bare application",
+    ),
+    Section(
+        "Jobs that a kill repeats",
+        "A worker with eight slots works off a backlog of 5 ms jobs, ideally 1,600 a second, and gets SIGKILL at a random\n"
+        "moment. Repeated jobs are those that had started and have no stored outcome: the most in three kills.",
+        "kill",
+        rota_only=tuple(
+            Figure(f"{setting.label}: {label}", setting.key(figure))
+            for setting in kill.SETTINGS
+            for label, figure in (("jobs per second", "rate"), ("repeated", "repeated"))
+        ),
+        unit="Store and option",
     ),
     Section(
         "Long transaction",

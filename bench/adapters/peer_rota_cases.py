@@ -30,6 +30,11 @@ def empty_batch(numbers: list[int]) -> None:
         tally.body()
 
 
+def sleep_5_ms(number: int) -> None:
+    tally.body()
+    time.sleep(0.005)
+
+
 def sleep_20_ms(number: int) -> None:
     tally.nap(0.02)
 
@@ -58,6 +63,7 @@ CASES: dict[str, tuple[Callable[..., Any], dict[str, Any]]] = {
     **{f"rate {rate}": (empty, {"rate": f"{rate}/s"}) for rate in (20, 100, 1000)},
     "full": (sleep_20_ms, {"concurrency": 8}),
     "keyed": (await_50_ms, {"concurrency": Limit(1, key=lambda number: number // JOBS_PER_KEY)}),
+    "short": (sleep_5_ms, {}),
     "io threads": (sleep_100_ms, {}),
     "io coroutines": (await_100_ms, {}),
 }
@@ -141,6 +147,10 @@ def trickle_until_told(per_second: int) -> None:
 def await_workers(workers: int) -> None:
     while len(app.workers()) < workers:
         time.sleep(0.2)
+
+
+def count_succeeded() -> None:
+    script.answer(jobs=sum(each.jobs for each in app.store.counts() if each.state == "succeeded"))
 
 
 def purge() -> None:

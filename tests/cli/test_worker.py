@@ -169,6 +169,11 @@ def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, ap
     [
         (("--concurrency", "0"), 2),
         (("--concurrency", "many"), 2),
+        (("--concurrency", "video="), 2),
+        (("--concurrency", "8,video=2"), 2),
+        (("--concurrency", "video=9"), 2),
+        (("--concurrency", "video=2", "--queues", "mail"), 1),
+        (("--prefetch", "-1"), 2),
         (("--lease", "soon"), 2),
         (("--log-level", "loud"), 2),
         (("--lease", "0.1s"), 1),
@@ -182,6 +187,14 @@ def test_a_setting_that_cannot_be_right_is_reported_in_a_line(tmp_path: Path, op
     assert ended.returncode == status
     assert "Traceback" not in ended.stderr
     assert options[0].strip("-").replace("-", "_") in ended.stderr.splitlines()[-1].replace("-", "_")
+
+
+@pytest.mark.parametrize("supervised", [(), ("--processes", "1")], ids=["alone", "supervised"])
+def test_a_queue_gets_its_own_slots(tmp_path: Path, supervised: tuple[str, ...]) -> None:
+    (tmp_path / "shop.py").write_text("from rota import Rota\napp = Rota('sqlite:///jobs.db')\n")
+    slots = ("--concurrency", "video=2", "--concurrency", "5", "--prefetch", "0")
+    ended = run("worker", "--app", "shop:app", "--burst", *slots, *supervised, cwd=tmp_path)
+    assert (ended.returncode, "with 5 slots, at most 2 for video;" in ended.stderr) == (0, True)
 
 
 def test_an_app_has_to_be_named(tmp_path: Path) -> None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from math import inf
 from typing import Any
@@ -22,6 +23,14 @@ class Bucket:
     rate: float
     burst: int = 1
     tolerance: float = 0.02
+
+
+@dataclass(frozen=True)
+class Bounds:
+    """A worker's options `concurrency` and `prefetch`."""
+
+    slots: dict[str | None, int]
+    prefetch: int | None
 
 
 @dataclass(frozen=True)
@@ -100,6 +109,10 @@ class Promises:
         """The time of each scheduled run that has started, by job id."""
         self.forgot = False
         """Whether the store has lost writes. Jobs may then run again, and beside a run whose claim was undone."""
+        self.bounds: dict[Link, Bounds] = {}
+        self._calls: defaultdict[Link, set[tuple[str, str, int]]] = defaultdict(set)
+        """The worker id, job id and claim number of each call of a task function."""
+        self._in_slots: Counter[tuple[Link, str]] = Counter()
         self._kernel = kernel
         self._store = store
         self._lease = lease
@@ -181,6 +194,29 @@ class Promises:
         self.require(not (spec.once and earlier), f"at most once: job {spec.number} started again")
         self.require(claim <= self.cancelled.get(id, claim), f"cancel: job {spec.number} was started after its cancellation")
         return run
+
+    @contextmanager
+    def in_slot(self, link: Link, run: Run, queue: str) -> Iterator[None]:
+        """Check a worker's bounds at the start of a call. A call that may time out can outlast its slot, and is not counted."""
+        bounds, counts = self.bounds[link], self.specs[run.id].task not in ("timed", "batched")
+        self._calls[link].add((run.worker, run.id, run.claim))
+        if bounds.prefetch is not None and not self.forgot:
+            most = bounds.slots[None] + bounds.prefetch
+            self.require(
+                self.repeatable(link) <= most, f"prefetch: a crash of {link.process.name} would repeat over {most} jobs"
+            )
+        taken = self._in_slots[link, queue]
+        self.require(taken < bounds.slots.get(queue, inf), f"slots: {link.process.name} runs {taken + 1} jobs of {queue}")
+        self._in_slots[link, queue] += counts
+        try:
+            yield
+        finally:
+            self._in_slots[link, queue] -= counts
+
+    def repeatable(self, link: Link) -> int:
+        """Return how many calls on this worker have no stored outcome."""
+        running = self._store.find(Filter((State.RUNNING,)), 10_000)
+        return sum((row.worker, row.id, row.claim) in self._calls[link] for row in running)
 
     def enqueued(self, id: str, spec: Spec) -> None:
         """Check that a unique key was held exactly if the job's id is a known one."""

@@ -23,7 +23,7 @@ from rota.rules.messages import inbox_name, posted_name
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather
-from simulation.promises import Bucket, Promises, Run, Spec
+from simulation.promises import Bounds, Bucket, Promises, Run, Spec
 
 LEASE = 3.0
 PATIENCE = 60.0
@@ -91,12 +91,14 @@ class World(logging.Handler):
         self.max_attempts = max_attempts
         self.throttled = 0
         """At how many attempts every call of a batch raises `Retry`."""
+        self.queues = ["default"]
+        """The queues over which jobs are spread."""
         self.counts: Counter[str] = Counter()
         self.workers: dict[Link, Worker] = {}
         self.weather = Weather()
         self.app = self._declare(Rota("memory://", history=False), None)
         self._stopped: set[Link] = set()
-        self._concurrency: dict[Link, int] = {}
+        self._options: dict[Link, dict[str, Any]] = {}
         self._started: dict[Link, Worker] = {}
         """Like `workers`, with those that are stopping."""
         self._saved: set[tuple[str, str]] = set()
@@ -126,7 +128,7 @@ class World(logging.Handler):
         expected = record.levelno == logging.ERROR and (not record.exc_info or isinstance(record.exc_info[1], OSError))
         self.promises.require(expected, f"log: {self.format(record)}")
 
-    def start_worker(self, concurrency: int) -> Link:
+    def start_worker(self, concurrency: int | dict[str | None, int], **options: Any) -> Link:
         name = f"w{self.counts['workers']}"
         self.counts["workers"] += 1
         link = Link(self.kernel, name, self.app.store, LEASE, self.promises.call, self.counts)
@@ -135,19 +137,24 @@ class World(logging.Handler):
         app.link = link
         if "periodic" in self.kinds:
             app.tasks["periodic"].schedule(Every(1), 0, 0.01, False, 1)
-        self._concurrency[link] = concurrency
-        self.workers[link] = worker = Worker(app, name=name, concurrency=concurrency, lease=LEASE, poll=1)
+        self._options[link] = options = {"concurrency": concurrency, "poll": 1, **options}
+        self.workers[link] = worker = Worker(app, name=name, lease=LEASE, **options)
+        slots = concurrency if isinstance(concurrency, dict) else {None: concurrency}
+        self.promises.bounds[link] = Bounds(slots, options.get("prefetch"))
         self._started[link] = worker
         self.kernel.spawn(link.process, worker.start)
         return link
 
-    def enqueue(self, kind: str, seconds: float, fails: bool = False, priority: int = 0, fatal: bool = False) -> str:
+    def enqueue(
+        self, kind: str, seconds: float, fails: bool = False, priority: int = 0, fatal: bool = False, queue: str = ""
+    ) -> str:
         """Enqueue a job that runs for this long. One that `fails` does so at its first attempt; a `fatal` one then crashes."""
         number, kind = len(self.promises.specs), "plain" if kind == "periodic" else kind
         spec = replace(self._spec(number, kind), fatal=fatal)
         if spec.key_for is not None:
             return self._deliver(spec, seconds, fails)
         options = {
+            "queue": queue or self.queues[number % len(self.queues)],
             "priority": priority or spec.priority,
             "sequence": spec.sequence,
             "fair": number % 3 if kind == "fair" else None,
@@ -278,10 +285,12 @@ class World(logging.Handler):
     def _work(self, link: Link, seconds: float, fails: bool) -> int:
         job = current_job()
         run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
-        if job.task == "stepped":
-            return self._work_in_steps(link, run, seconds, fails)
-        if job.task == "talking":
-            return self._talk(link, run, seconds, fails)
+        with self.promises.in_slot(link, run, job.queue):
+            work = {"stepped": self._work_in_steps, "talking": self._talk}.get(job.task, self._work_once)
+            return work(link, run, seconds, fails)
+
+    def _work_once(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        job = current_job()
         if job.scheduled_at is not None:
             self.promises.ticks[job.id] = job.scheduled_at.timestamp()
         timed = job.task == "timed"
@@ -364,7 +373,7 @@ class World(logging.Handler):
         if any(self.promises.specs[run.id].fatal for run in runs):
             self.promises.note(f"{link.process.name} crashes")
             self.kill(link)
-            self.start_worker(self._concurrency[link])
+            self.start_worker(**self._options[link])
             self.kernel.sleep(0)
 
     def _work_on(self, link: Link, items: list[tuple[int, float, bool]]) -> list[int | Exception]:
@@ -387,7 +396,8 @@ class World(logging.Handler):
             for run in runs:
                 self.promises.ended(run)
             raise Retry(0.5)
-        self.kernel.sleep(max(seconds for _, seconds, _ in items))
+        with self.promises.in_slot(link, leader, current_job().queue):
+            self.kernel.sleep(max(seconds for _, seconds, _ in items))
         self._crash_if_fatal(link, runs)
         failing = {number for number, _, fails in items if fails and current_job().attempt == 1}
         for run in runs:
@@ -410,8 +420,12 @@ def chaos(world: World) -> None:
             world.enqueue(rng.choice(world.kinds), seconds, fails=rng.random() < 0.1)
 
     def start_worker() -> None:
-        world.start_worker(rng.choice((1, 2, 4, 8)))
+        slots = rng.choice((1, 2, 4, 8))
+        own = {queue: rng.randint(1, slots) for queue in world.queues[1:] if rng.random() < 0.7}
+        world.start_worker({None: slots, **own}, prefetch=rng.choice((None, None, None, 0, 3)))
 
+    if "ranked" not in world.kinds and rng.random() < 0.4:  # a full queue is passed over, whatever its priorities
+        world.queues += ["video", "pdf"]
     longest = rng.choice((0.002, 0.05, 0.5))
     world.set_weather(Weather(rng.choice((0.0005, 0.005)), *(rng.choice((0, 0.005, 0.03)) for _ in range(3))))
     enqueue(40)

@@ -52,8 +52,9 @@ def test_one_that_never_started_ends_for_the_reason_of_its_stop(attempt: Attempt
 
 def test_a_wait_in_an_isolated_process_is_noted(attempt: Attempt) -> None:
     before = monotonic()
-    attempt.mirror("waited_at", 0.0)
+    attempt.mirror("awaited_queue", "video")
     assert attempt.waited_at >= before
+    assert attempt.awaited_queue == "video"
 
 
 def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> None:

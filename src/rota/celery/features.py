@@ -26,7 +26,6 @@ class Features(Struct, frozen=True):
 
 
 _EVENTS = "nothing receives events, so Flower shows nothing: use `rota dashboard`"
-_PREFETCH = "Rota prefetches by how long tasks take"
 _REVOCATIONS = "revocations are kept in the store"
 _IN_URL = "put it in the store's URL"
 _RECONNECTS = "a worker keeps trying to reach the store"
@@ -65,7 +64,7 @@ SETTINGS = Features(
         worker_disable_rate_limits worker_hijack_root_logger worker_log_color worker_log_datefmt worker_log_format
         worker_max_memory_per_child worker_max_tasks_per_child worker_pool worker_pool_start_method worker_proc_alive_timeout
         worker_redirect_stdouts worker_redirect_stdouts_level worker_soft_shutdown_timeout worker_task_log_datefmt
-        worker_task_log_format worker_timer worker_timer_precision
+        worker_task_log_format worker_timer worker_timer_precision worker_disable_prefetch worker_prefetch_multiplier
     """,
     irrelevant="""
         beat_max_loop_interval beat_schedule_filename beat_sync_every
@@ -88,11 +87,9 @@ SETTINGS = Features(
         "task_send_sent_event": _EVENTS,
         "worker_autoscaler": "--autoscale starts processes on demand",
         "worker_cancel_long_running_tasks_on_connection_loss": "a task is stopped when its worker's lease is lost",
-        "worker_disable_prefetch": _PREFETCH,
         "worker_enable_remote_control": "the worker always takes control commands",
         "worker_enable_soft_shutdown_on_idle": "an idle worker holds no task, so it exits at once",
         "worker_pool_restarts": "restart the worker with SIGHUP",
-        "worker_prefetch_multiplier": _PREFETCH,
         "worker_send_task_events": _EVENTS,
         "worker_state_db": _REVOCATIONS,
     },
@@ -149,13 +146,11 @@ FLAGS = Features(
     supported="""
         autoscale beat concurrency detach exclude_queues executable gid heartbeat_interval hostname include logfile loglevel
         max_memory_per_child max_tasks_per_child pidfile pool pool_start_method purge queues scheduler soft_time_limit
-        time_limit uid umask without_heartbeat
+        time_limit uid umask without_heartbeat disable_prefetch prefetch_multiplier
     """,
     irrelevant="without_gossip without_mingle",
     unused={
-        "disable_prefetch": _PREFETCH,
         "optimization": "a task goes only to a free process",
-        "prefetch_multiplier": _PREFETCH,
         "schedule_filename": "schedules are kept in the store",
         "statedb": _REVOCATIONS,
         "task_events": _EVENTS,

@@ -16,6 +16,7 @@ from typing import Any
 
 import click
 from celery import signals
+from celery.app.defaults import DEFAULTS
 from celery.platforms import EX_FAILURE, EX_OK
 from kombu import Queue
 
@@ -114,7 +115,9 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
     is_solo = checks.pool_name(controller.pool_cls) == "solo"
     most, least = (1, 1) if is_solo else controller.autoscale or (int(controller.concurrency),) * 2
     in_turn = dict.fromkeys(queues, 1) if len(queues) > 1 else queues
-    worker: Worker = Worker(rota, queues=in_turn, concurrency=most, name=controller.hostname, prestart=least)
+    worker: Worker = Worker(
+        rota, queues=in_turn, concurrency=most, name=controller.hostname, prestart=least, prefetch=_prefetch(controller, most)
+    )
     worker.shutdown_timeout = math.inf
     children = worker._children
     children.max_jobs = controller.max_tasks_per_child or None
@@ -127,6 +130,14 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
         children.fork_server = fork_server.ForkServer(partial(pool.inherit, celery, rota))
         children.prestart_timeout = celery.conf.worker_proc_alive_timeout
     return worker
+
+
+def _prefetch(controller: Any, slots: int) -> int | None:
+    """Return the cap that makes the worker hold `slots` times the multiplier. Celery's default, like 0, sets none."""
+    if controller.options.get("disable_prefetch") or controller.app.conf.get("worker_disable_prefetch"):
+        return 0
+    multiplier = int(controller.prefetch_multiplier or 0)
+    return None if multiplier <= 0 or multiplier == DEFAULTS["worker_prefetch_multiplier"] else (multiplier - 1) * slots
 
 
 def _start_mailbox(controller: Any, worker: Worker, url: str, queues: list[str], shutdown: Shutdown, stack: ExitStack) -> None:

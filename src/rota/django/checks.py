@@ -20,14 +20,14 @@ from rota.django.execution import Executor
 from rota.django.task import declared_options
 from rota.errors import ConfigError, DriverMissing
 from rota.rules.limits import limits_of
+from rota.rules.queue_choice import slots_by_queue
 from rota.stores import open_store
 from rota.tasks.task import Task
 
 _WORKER_OPTIONS = (
     "queues", "concurrency", "lease", "poll", "poll_minimum", "shutdown_timeout", "name", "processes", "max_jobs", "max_memory",
-    "prestart", "wedged_after", "reload", "reload_dirs", "log_level", "log_format", "exclude_queues",
+    "prestart", "wedged_after", "reload", "reload_dirs", "log_level", "log_format", "exclude_queues", "prefetch",
 )  # fmt: skip
-_DEFAULT_CONCURRENCY = 8
 _DEFAULT_POOL_SIZE = 4
 
 
@@ -37,7 +37,7 @@ def check_backends(**_: Any) -> list[Any]:
     for config in (get_alias(name).config for name in rota_aliases()):
         messages += check_options(config)
         messages += _check_store(config)
-        concurrency = config.worker.get("concurrency", _DEFAULT_CONCURRENCY)
+        concurrency = slots_by_queue(config.worker.get("concurrency", {}))[None]
         messages += check_pools(concurrency) if isinstance(concurrency, int) else []
         messages += _check_sqlite(config)
     return [message for index, message in enumerate(messages) if message not in messages[:index]]

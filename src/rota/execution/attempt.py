@@ -141,6 +141,7 @@ class Attempt:
         "_lock",
         "_phase_before",
         "_steps",
+        "awaited_queue",
         "batch",
         "call_log",
         "cancel",
@@ -506,8 +507,9 @@ class Attempt:
         if self.progress is progress:
             self.progress = None
 
-    def note_wait(self) -> None:
-        """Note that the task is polling for another job."""
+    def note_wait(self, queue: str) -> None:
+        """Note that the task is polling for another job, of this queue. `awaited_queue` is unset until then."""
+        self.awaited_queue = queue
         self.waited_at = monotonic()
 
     def confirm_finished(self) -> None:
@@ -537,8 +539,8 @@ class Attempt:
                 self.did_not_run()
             case "read_set":
                 self.build_on(*value)
-            case "waited_at":
-                self.note_wait()
+            case "awaited_queue":
+                self.note_wait(value)
             case "items" if self.batch is not None:
                 self.batch.outcomes.update(value)
             case "wrapped":

@@ -1,4 +1,4 @@
-"""The queues that a worker is given: their names, their weights, and those that it leaves out."""
+"""The queues that a worker is given: their names, their weights and slots, and those that it leaves out."""
 
 from __future__ import annotations
 
@@ -14,6 +14,9 @@ from rota.rules.options import MAX_INT32, check_name, check_queues
 
 QueuesOption = Sequence[str] | Mapping[str, int]
 """The values accepted for a worker's `queues`: names, or the weight of each name."""
+SlotsOption = int | Mapping[str | None, int] | Mapping[str, int]
+"""The values accepted for a worker's `concurrency`: its slots, or those under `None` and the most for some queues."""
+DEFAULT_SLOTS = 8
 
 _WEIGHTED = re.compile(r"(.+?)\s*=\s*([-+.0-9]{1,20})")
 
@@ -23,6 +26,9 @@ class QueueChoice(Struct, frozen=True):
     """The queues to serve, or `None` for all but the `excluded` ones."""
     weights: Mapping[str, int] = {}
     excluded: list[str] = []
+
+    def serves(self, queue: str) -> bool:
+        return queue not in self.excluded if self.names is None else queue in self.names
 
 
 def choose_queues(queues: QueuesOption | None, exclude: Sequence[str] | None) -> QueueChoice:
@@ -43,6 +49,38 @@ def choose_queues(queues: QueuesOption | None, exclude: Sequence[str] | None) ->
     if not isinstance(queues, Mapping):
         return QueueChoice(names)
     return QueueChoice(names, {name: _check_weight(name, queues[name]) for name in names})
+
+
+def choose_slots(concurrency: SlotsOption, choice: QueueChoice) -> tuple[int, dict[str, int]]:
+    """Validate a worker's option `concurrency`. Return its slots, and those of the queues with fewer. Raises `ConfigError`.
+
+    >>> choose_slots({None: 4, "video": 2, "mail": 4}, QueueChoice(None))
+    (4, {'video': 2})
+    """
+    given = slots_by_queue(concurrency)
+    if not _is_count(total := given[None]):
+        raise ConfigError(f"concurrency={brief(total)}: must be an integer of at least 1")
+    by_queue = {check_name("queue", queue): slots for queue, slots in given.items() if queue is not None}
+    for queue, slots in by_queue.items():
+        if queue == "*":
+            problem = "name one queue; the worker's own slots are a plain number, or have the key None"
+        elif not _is_count(slots):
+            problem = "pass an integer of at least 1, or exclude the queue"
+        elif slots > total:
+            problem = f"a queue's slots are among the worker's {total}, so raise those too"
+        elif not choice.serves(queue):
+            problem = "this worker does not serve that queue, so add it to the queues or drop its slots"
+        else:
+            continue
+        raise ConfigError(f"concurrency of {brief(slots)} for the queue {queue!r}: {problem}")
+    return total, {queue: slots for queue, slots in by_queue.items() if slots < total}
+
+
+def slots_by_queue(concurrency: SlotsOption, default: int = DEFAULT_SLOTS) -> dict[str | None, int]:
+    """Return the option as a mapping that has the worker's own slots under `None`."""
+    slots: dict[str | None, int] = {None: default}
+    slots.update(concurrency.items() if isinstance(concurrency, Mapping) else [(None, concurrency)])
+    return slots
 
 
 def read_queues(entries: Sequence[str], declared: Collection[str] = ()) -> tuple[QueuesOption, list[str]]:
@@ -87,6 +125,10 @@ def write_queues(queues: QueuesOption) -> str:
         if len(entries) > 1:
             return ",".join(entries)
     return ",".join(f"{name}=1" if _WEIGHTED.fullmatch(name) else name for name in queues)
+
+
+def _is_count(value: object) -> bool:
+    return isinstance(value, int) and not isinstance(value, bool) and value >= 1
 
 
 def _check_weight(queue: str, weight: object) -> int:

@@ -606,7 +606,7 @@ class Job(Generic[R_co]):
             interval = 0.005
             while (left := end - monotonic()) > 0:
                 if attempt is not None:  # lets the worker warn about a deadlock
-                    attempt.note_wait()
+                    attempt.note_wait("" if self._row is None else self._row.queue)
                 yield min(interval, left), interval < _EARLY_POLL
                 interval = min(interval * 1.5, 0.5)
             yield 0.0, True

@@ -266,7 +266,7 @@ class Map:
             problem = f"{window.unfinished} jobs of {self.task.name}.map were unfinished after {self._seconds:g} s"
             raise WaitTimeout(f"{problem}: {self._delay.note}" if self._delay.note else problem)
         if self._caller is not None:  # lets the worker warn about a deadlock
-            self._caller.note_wait()
+            self._caller.note_wait(self.options.queue)
         self._pace.polled(began, has_news=window.unfinished < unfinished)
 
     def _collect(self) -> None:

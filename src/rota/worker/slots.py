@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 
 from rota._utils.clock import monotonic
@@ -30,10 +30,24 @@ class Slots:
     are for the dispatcher thread unless they state otherwise.
     """
 
-    def __init__(self, capacity: int, wakeup: Wakeup, start: Start, owns: Owns) -> None:
+    def __init__(
+        self,
+        capacity: int,
+        wakeup: Wakeup,
+        start: Start,
+        owns: Owns,
+        queue_slots: Mapping[str, int] | None = None,
+        prefetch: int | None = None,
+    ) -> None:
         self.start = start
         """Passes attempts that have a slot to their runners."""
         self.capacity = capacity
+        self.queue_slots = queue_slots or {}
+        """How many of the slots the jobs of these queues may have. The fetcher claims no more."""
+        self.prefetch = prefetch
+        """How many jobs the fetcher may claim beyond the slots, if the user has capped that."""
+        self.withheld_by_queue: Mapping[str, int] = {}
+        """How many jobs of each queue an earlier worker still has."""
         self.wakeup = wakeup
         self.starts = StartRecorder()
         """Runners submit each attempt to it before they call the task function."""
@@ -101,10 +115,14 @@ class Slots:
             self._free -= len(ready)
         return ready
 
-    def withhold(self, count: int) -> None:
-        """Leave this many slots to the jobs of an earlier worker, as far as they are free. Any thread may call this."""
+    def withhold(self, queues: Sequence[str]) -> None:
+        """Leave slots to the jobs of an earlier worker, as far as they are free. `queues` has each job's queue.
+
+        Any thread may call this.
+        """
         with self._lock:
-            taken = min(count - self._withheld, self._free)
+            self.withheld_by_queue = Counter(queues)
+            taken = min(len(queues) - self._withheld, self._free)
             self._withheld += taken
             self._free -= taken
         if taken < 0:
@@ -136,6 +154,11 @@ class Slots:
         with self._lock:
             items = (item for attempt in self.in_flight for item in attempt.others)
             return [*self.in_flight, *items, *(attempt for attempt, _ in self._outcomes)]
+
+    def held(self) -> int:
+        """Return how many jobs are in flight or have an outcome that has not been taken. A batch's call counts as one."""
+        with self._lock:
+            return len(self.in_flight) + self._withheld + sum(attempt.waiting_since > 0 for attempt, _ in self._outcomes)
 
     def without_call(self) -> list[Attempt]:
         """Return the attempts of batch tasks that lead no call yet."""

@@ -104,16 +104,18 @@ def declared_queues(app: App) -> list[str]:
     return ["default", *(task.options.queue for task in app.tasks.values())]
 
 
-def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, int]) -> None:
+def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, int], queue_slots: Mapping[str, int]) -> None:
     queues = "all queues" if row.queues is None else "queues " + ", ".join(row.queues)
     queues += " except " + ", ".join(row.excluded) if row.excluded else ""
+    slots = "1 slot" if row.concurrency == 1 else f"{row.concurrency} slots"
+    slots += "".join(f", at most {own} for {queue}" for queue, own in queue_slots.items())
     log.info(
         "worker %s (pid %d) on %s serves %s with %s; its tasks (%d): %s",
         row.name,
         os.getpid(),
         app.lazy_store.absolute_url.partition("?")[0] if store.url.startswith("sqlite:") else store.url,
         queues,
-        "1 slot" if row.concurrency == 1 else f"{row.concurrency} slots",
+        slots,
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )

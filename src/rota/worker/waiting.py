@@ -1,4 +1,4 @@
-"""Warns when every slot of a worker is occupied by a job that waits for another job."""
+"""Warns when every slot of a worker or of a queue is occupied by a job that waits for another job."""
 
 from __future__ import annotations
 
@@ -34,14 +34,24 @@ class WaitingSlots:
 
     def check(self) -> None:
         now = monotonic()
-        jobs = [attempt.job for attempt in list(self._slots.in_flight) if waits_for_job(attempt)]
-        if (waiting := {job.id for job in jobs}) != self._waiting:
+        attempts = [attempt for attempt in list(self._slots.in_flight) if waits_for_job(attempt)]
+        if (waiting := {attempt.job.id for attempt in attempts}) != self._waiting:
             self._waiting, self._since = waiting, now
-        if len(jobs) >= self._slots.capacity and now - self._since >= WARN_AFTER and now - self._warned_at >= _REPEAT_AFTER:
-            self._warned_at = now
-            log.warning(
-                "every slot is waiting for other jobs (concurrency %d; in %s): this is a deadlock unless another worker runs "
-                "those jobs. Enqueue the next step instead of waiting, or give the awaited tasks their own queue and worker",
-                self._slots.capacity,
-                ", ".join(sorted({job.task for job in jobs})),
-            )
+        if now - self._since < WARN_AFTER or now - self._warned_at < _REPEAT_AFTER:
+            return
+        if len(attempts) >= self._slots.capacity:
+            self._warn("every slot", self._slots.capacity, attempts)
+            return
+        for queue, slots in self._slots.queue_slots.items():
+            if len(own := [each for each in attempts if each.job.queue == each.awaited_queue == queue]) >= slots:
+                self._warn(f"every slot of the queue {queue}", slots, own)
+
+    def _warn(self, which: str, slots: int, attempts: list[Attempt]) -> None:
+        self._warned_at = monotonic()
+        log.warning(
+            "%s is waiting for other jobs (concurrency %d; in %s): this is a deadlock unless another worker runs "
+            "those jobs. Enqueue the next step instead of waiting, or give the awaited tasks their own queue and worker",
+            which,
+            slots,
+            ", ".join(sorted({attempt.job.task for attempt in attempts})),
+        )

@@ -35,7 +35,7 @@ from rota.execution.versions import task_versions
 from rota.model import Rotation, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.rules.options import MAX_INT32
-from rota.rules.queue_choice import QueuesOption, choose_queues
+from rota.rules.queue_choice import DEFAULT_SLOTS, QueuesOption, SlotsOption, choose_queues, choose_slots
 from rota.rules.settings import check_lease
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
@@ -84,7 +84,9 @@ class Worker(Generic[AppT]):
 
     - `queues`: the queues to serve, or `None` for all. With weights, as in `{"mail": 3, "reports": 1}`, they take turns.
     - `exclude_queues`: the queues not to serve.
-    - `concurrency`: the number of jobs that run at once, counting threads, coroutines and isolated processes.
+    - `concurrency`: the number of jobs that run at once, counting threads, coroutines and isolated processes. With
+      `{None: 8, "video": 2}`, at most two of the eight are from the queue `video`.
+    - `prefetch`: the most jobs to claim beyond the slots. With 0, a crash repeats no more jobs than there are slots.
     - `lease`: the time without a heartbeat after which its jobs are requeued. Heartbeats are sent three times per lease.
     - `poll`: the longest time between polls when no notification arrives.
     - `poll_minimum`: rate-limited tasks shorten `poll` to their interval, but not below this or 0.05 seconds.
@@ -103,7 +105,7 @@ class Worker(Generic[AppT]):
         app: AppT,
         *,
         queues: QueuesOption | None = None,
-        concurrency: int = 8,
+        concurrency: SlotsOption = DEFAULT_SLOTS,
         lease: float | timedelta | str = 60.0,
         poll: float | timedelta | str = 5.0,
         poll_minimum: float | timedelta | str = 0.05,
@@ -112,14 +114,16 @@ class Worker(Generic[AppT]):
         burst: bool = False,
         prestart: int = 0,
         exclude_queues: Sequence[str] | None = None,
+        prefetch: int | None = None,
     ) -> None:
         load_lazy_modules()
         host_of(app).before_worker()
         self.app = app
         self._choice = choose_queues(queues, exclude_queues)
         self.queues = self._choice.names
-        if isinstance(concurrency, bool) or not isinstance(concurrency, int) or concurrency < 1:
-            raise ConfigError(f"concurrency={safe_repr(concurrency)}: must be an integer of at least 1")
+        concurrency, queue_slots = choose_slots(concurrency, self._choice)
+        if prefetch is not None and (isinstance(prefetch, bool) or not isinstance(prefetch, int) or prefetch < 0):
+            raise ConfigError(f"prefetch={safe_repr(prefetch)}: must be an integer of at least 0, or None for no cap")
         if isinstance(prestart, bool) or not isinstance(prestart, int) or prestart < 0:
             raise ConfigError(f"prestart={safe_repr(prestart)}: must be an integer of at least 0")
         self._prestart = min(prestart, concurrency)
@@ -144,7 +148,7 @@ class Worker(Generic[AppT]):
             task_versions(app.tasks.values()),
             {name: task.retention for name, task in app.tasks.items() if task.retention},
         )
-        self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns)
+        self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns, queue_slots, prefetch)
         self._poll = poll_seconds
         if app.limit_registry is not None:
             with app.lazy_store.borrow() as store:  # does not wait for an unavailable store
@@ -473,7 +477,7 @@ class Worker(Generic[AppT]):
             self._history.start()
         if self._keeps_logs:
             dispatcher.job_logs.start()
-        log_startup(self.app, store, self._registration.row, self._choice.weights)
+        log_startup(self.app, store, self._registration.row, self._choice.weights, self._slots.queue_slots)
         self._scheduler = Scheduler(self.app, store, self._registration, self._poll, dispatcher.fail)
         promoter.on_schedule = self._scheduler.expect
         self._scheduler.start()

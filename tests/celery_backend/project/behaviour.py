@@ -508,6 +508,19 @@ def test_the_workers_flags():
         assert int(Path("pid").read_text()) == process.pid
 
 
+@pytest.mark.parametrize(("multiplier", "most"), [(1, 2), (3, 6)])
+def test_the_workers_flags_cap_its_prefetch(multiplier, most):
+    queue = f"prefetch{multiplier}"
+    results = [shop.sleep.apply_async([0.002], queue=queue) for _ in range(60)]
+    flags = f"-P threads -c 2 -Q {queue} --prefetch-multiplier {multiplier}"
+    with running(*ROTA, "-A", "shop", "worker", *flags.split()):
+        for result in results:
+            get(result)
+        eventually(lambda: all(jobs_of(result)[0].row.state.final for result in results))
+    rows = [jobs_of(result)[0].row for result in results]
+    assert max(sum(each.claimed_at <= row.claimed_at < each.finished_at for each in rows) for row in rows) <= most
+
+
 def test_a_task_waits_while_no_process_can_import_the_application():
     spawning = "import rota.execution.isolation.fork_server as it; it.AVAILABLE = False; from rota.cli import main; main()"
     flags = "celery -A shop worker -c 1 -Q deploy --max-tasks-per-child 1"

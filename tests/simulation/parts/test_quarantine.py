@@ -180,7 +180,7 @@ def test_a_job_that_waits_for_another_does_not_keep_it_from_running(parts):
     parent, child = lost(worker, 4, 2)
     serve(worker)
     [attempt] = worker.slots.in_flight
-    attempt.note_wait()
+    attempt.note_wait("default")
     worker.sleep(1)
     assert running(worker) == [parent, child]
 

@@ -6,9 +6,9 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -21,8 +21,8 @@ from rota.cli.output.log_setup import worker_logging
 from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
 from rota.cli.startup_signals import unblock_signals
-from rota.errors import RotaError
-from rota.rules.queue_choice import read_queues
+from rota.errors import ConfigError, RotaError
+from rota.rules.queue_choice import DEFAULT_SLOTS, QueueChoice, choose_queues, choose_slots, read_queues
 from rota.worker import Worker
 from rota.worker.permit_keeper import keeps_permits
 from rota.worker.shutdown import ensure_exit
@@ -38,6 +38,34 @@ if TYPE_CHECKING:  # it imports multiprocessing
 log = logging.getLogger("rota")
 
 
+class Concurrency(Repeatable):
+    """Collects `8` and `video=2` into `{None: 8, "video": 2}`. Django's settings may give a number or such a mapping."""
+
+    def type_cast_value(self, ctx: click.Context, value: Any) -> dict[str | None, int]:
+        slots: dict[str | None, int] = {}
+        if isinstance(value, Mapping):
+            slots.update(value)
+        else:
+            for entry in super().type_cast_value(ctx, [value] if isinstance(value, int | float) else value):
+                queue, equals, number = entry.rpartition("=")
+                if (key := queue.strip() if equals else None) in slots:
+                    click.echo("rota: warning: --concurrency is repeated for the same slots; only the last is used", err=True)
+                if "," in queue and any(part.rpartition("=")[2].strip().isdigit() for part in queue.split(",")[:-1]):
+                    raise click.BadParameter(f"{entry!r} has several entries: repeat --concurrency for each", ctx, self)
+                try:
+                    slots[key] = int(number)
+                except ValueError:
+                    raise click.BadParameter(
+                        f"{entry!r}: pass a number, or a queue and a number as in video=2", ctx, self
+                    ) from None
+        slots.setdefault(None, DEFAULT_SLOTS)
+        try:
+            choose_slots(slots, QueueChoice(None))
+        except ConfigError as error:
+            raise click.BadParameter(str(error), ctx, self) from None
+        return slots
+
+
 @click.command(short_help="Start a worker.")
 @app_options
 @click.option(
@@ -48,7 +76,19 @@ log = logging.getLogger("rota")
     "Default: all queues.",
 )
 @click.option("--exclude-queues", cls=Repeatable, metavar="A,B", help="Comma-separated queues to leave out. Can be repeated.")
-@click.option("--concurrency", type=click.IntRange(min=1), default=8, show_default=True, help="Number of jobs run at once.")
+@click.option(
+    "--concurrency",
+    cls=Concurrency,
+    default=[str(DEFAULT_SLOTS)],
+    metavar="N|QUEUE=N",
+    help=f"Number of jobs run at once. Repeat it as QUEUE=N to run at most N from that queue. Default: {DEFAULT_SLOTS}.",
+)
+@click.option(
+    "--prefetch",
+    type=click.IntRange(min=0),
+    metavar="N",
+    help="Claim at most N jobs beyond the slots, which bounds what a crash repeats. Default: as many as keep the slots busy.",
+)
 @click.option(
     "--lease",
     type=duration,
@@ -143,7 +183,8 @@ def worker(
     ctx: click.Context,
     queues: tuple[str, ...],
     exclude_queues: tuple[str, ...],
-    concurrency: int,
+    concurrency: Mapping[str | None, int],
+    prefetch: int | None,
     lease: float,
     poll: float,
     poll_minimum: float,
@@ -176,6 +217,7 @@ def worker(
     Examples:
       rota worker --app shop.tasks:app
       rota worker --app shop.tasks:app --queues mail,reports --concurrency 4
+      rota worker --app shop.tasks:app --concurrency 8 --concurrency video=2
       rota worker --app src/shop/tasks.py --log-format json
       rota worker --app shop.tasks:app --processes 4 --max-jobs 10000 --max-memory 512MB
       rota worker --app shop.tasks:app --reload
@@ -213,17 +255,21 @@ def worker(
         with refusing_late_patch():
             app = load_app(ctx)
         app_loaded()
-        prepare_worker(ctx, concurrency)
+        prepare_worker(ctx, concurrency[None])
         if app.url.startswith("memory:"):
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
         served, warnings = read_queues(comma_separated(queues), declared_queues(app))
         for warning in warnings:
             log.warning("%s", warning)
+        if ctx.get_parameter_source("concurrency") is ParameterSource.DEFAULT_MAP:  # Django's setting is for all workers
+            choice = choose_queues(served if queues else None, comma_separated(exclude_queues))
+            concurrency = {queue: slots for queue, slots in concurrency.items() if queue is None or choice.serves(queue)}
         instance = Worker(
             app,
             queues=served if queues else None,
             exclude_queues=comma_separated(exclude_queues),
             concurrency=concurrency,
+            prefetch=prefetch,
             lease=lease,
             poll=poll,
             poll_minimum=poll_minimum,

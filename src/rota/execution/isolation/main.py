@@ -82,7 +82,7 @@ class _ForwardingAttempt(Attempt):
     spent = _forwarded("spent", None)
     finishing = _forwarded("finishing", False)
     result = _forwarded("result", None)
-    waited_at = _forwarded("waited_at", -math.inf)
+    awaited_queue = _forwarded("awaited_queue", None)
 
     def __init__(
         self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage, pipe: Connection[Any, Any]

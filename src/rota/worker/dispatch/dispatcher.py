@@ -26,6 +26,7 @@ from rota.tasks.limits import LimitRegistry
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.batch_filler import BatchFiller
+from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
 from rota.worker.dispatch.claims import Claims, PlainClaims
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -46,7 +47,7 @@ from rota.worker.slots import Slots
 log = logging.getLogger("rota")
 
 _BATCH_DELAY = 0.005
-"""Seconds to wait for more outcomes to batch while jobs are waiting for slots."""
+"""The most seconds for which outcomes are collected while the channel is free and jobs are waiting for slots."""
 _MISMATCH_DELAY = 0.2
 """Seconds between tries while the tables no longer match this version's queries."""
 _TRANSACTION_GRACE = 2.0
@@ -93,7 +94,9 @@ class Dispatcher:
         self._transactional = TransactionalCompletions(app, store, self._completer)
         self._shutdown = Shutdown(slots)
         self._requests: deque[PendingRequest] = deque()
-        self._fetcher = Fetcher(app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
+        sources = (app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
+        is_bounded = slots.queue_slots or slots.prefetch is not None
+        self._fetcher = BoundedFetcher(*sources, lambda: self._transactional.attempts) if is_bounded else Fetcher(*sources)
         limits = app.limit_registry
         self._prefetch_check = None if limits is None else PrefetchCheck(slots, store, limits, app.now)
         self._plain_claims = PlainClaims(self._fetcher, self._completer, self._send)
@@ -436,7 +439,7 @@ class Dispatcher:
         slots = self._slots
         now = monotonic()
         until = [now + self._poll]
-        if slots.ended and not self._requests:
+        if (slots.ended or slots.wake_after > 1) and not self._requests:  # a crash would repeat the jobs of unwritten outcomes
             until.append(now + _BATCH_DELAY)
         if self._fetcher.quarantine.alone is not None:
             until.append(now + CHECK_INTERVAL)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.execution.attempt import Attempt, begin_waiting
 from rota.execution.host import host_of
-from rota.model import Claimed, ClaimRequest, Completion, Handover, Permits, PlainOnly, Released
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Completion, Handover, Permits, PlainOnly, Released
 from rota.rules.outcomes import unknown_task_outcome
 from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
 from rota.rules.versions import is_newer, newer_job_outcome
@@ -168,6 +168,10 @@ class Fetcher:
         )
         return min(size, 1) if self.quarantine.claims_singly else size
 
+    def max_starts(self, request: ClaimRequest) -> int:
+        """Return for how many jobs under a rate limit this claim may reserve start times."""
+        return max(1, request.slots * self._slots.deferred_per_slot)
+
     def unrecorded(self) -> int:
         """Return the number of ended jobs that the store has not recorded. It still counts their permits as taken."""
         return self._slots.ended + sum(len(each.outcomes) for each in self._requests)
@@ -262,6 +266,10 @@ class Fetcher:
     def observe_claim(self, request: ClaimRequest, claimed: list[Claimed], notifications: int) -> None:
         """Decide from a claim's result whether to claim again. `notifications` is the poller's count when it was sent."""
         self._poller.after_claim(request, claimed, notifications)
+
+    def observe_admission(self, request: ClaimRequest, found: AdmissionResult) -> None:
+        """Like `observe_claim`, for a claim under limits."""
+        self._poller.after_admission(request, found)
 
     def _release(self, attempts: list[Attempt]) -> None:
         """Release prefetched jobs, and discard the throughput estimate, which no longer holds."""

@@ -122,7 +122,7 @@ class LimitClaims:
             return  # the worker was idle, and stays so
         fetcher.expects_plain |= bool(claimed)
         more = request.may_be_cut(job.args for job in claimed)
-        poller.after_admission(request, AdmissionResult(claimed, {}, 0, False, more, result.next_in))
+        fetcher.observe_admission(request, AdmissionResult(claimed, {}, 0, False, more, result.next_in))
         if sent.notifications < poller.notifications:
             poller.claim_again()
 
@@ -158,7 +158,7 @@ class LimitClaims:
         kept = self._slots.ended if self._limits.handover.limits else 0
         request = fetcher.limit_prefetch.restrict(request, self._limits, max(0, fetcher.free_slots() - kept))
         if self._reserves and self._limits.has_rates:
-            request = replace(request, starts=max(1, request.slots * self._slots.deferred_per_slot))
+            request = replace(request, starts=fetcher.max_starts(request))
         sent = monotonic()
         admission = self._store.admit(request, self._limits, self._app.now())
         self._accept()
@@ -176,7 +176,7 @@ class LimitClaims:
         self._begin(claimed, request.worker, admission.places)
         fetcher.limit_prefetch.observe_admission(admission, self._slots.load + fetcher.unrecorded())
         self._poller.postpone_poll()  # not after a plain claim, which may be a delivered job that saw no held ones
-        self._poller.after_admission(request, admission)
+        fetcher.observe_admission(request, admission)
         self._contended |= admission.held > 0
         fetcher.awaits_limit = admission.next_in is not None
         if admission.claimed and not (admission.held or admission.reserved or admission.next_in == 0):

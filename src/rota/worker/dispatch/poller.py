@@ -98,12 +98,21 @@ class Poller:
         """Whether claims must go through `Store.admit`, because the app has limits or the worker takes turns."""
         return self._limits or self.turns.rotation is not None
 
+    @property
+    def in_backlog(self) -> bool:
+        """Whether the last claim came back full."""
+        return self._full_claims > 0
+
+    def ask_for_backup(self) -> None:
+        """Have the store wake other workers as well, because this one may leave a job of its queues unclaimed."""
+        self._selective = None
+
     def update(self) -> None:
         """Process notifications and expired timers."""
         now = self._clock()
         if self._notified and now >= self._quiet_until:
             self._notified = False
-            self._expect_jobs()
+            self.expect_jobs()
             self.promoter.promote_within(REFRESH_INTERVAL)
             self.queues.expect_pause()  # the notification may also be for a pause
         if self._selective is not None and self._skips() != self._skipped_when_idle and self.asleep:
@@ -115,7 +124,7 @@ class Poller:
             self._poll_times = self._poll_times[1:] or [now + self._poll]
             # Held jobs are not queued, so only a claim shows whether their limit admits them.
             if self._limits or self.queues.discover():
-                self._expect_jobs()
+                self.expect_jobs()
 
     def wants_claim(self, finishing: bool) -> bool:
         """Return whether to claim. An idle worker is notified of new jobs, so it need not claim after each job."""
@@ -126,7 +135,7 @@ class Poller:
         if size <= 0 or not self.wants_claim(finishing):
             return None
         if self.queues.refresh_if_stale():
-            self._expect_jobs()
+            self.expect_jobs()
         if self.queues.serves_all and not self.queues.discovery_due_at:
             self.queues.discover()  # the first claim must not pass over a queue that no task declares
         request = self._request(size, self._claim_cursor())
@@ -144,6 +153,11 @@ class Poller:
         """Make a claim due, unless a pending one comes back short."""
         self.should_claim = True
 
+    def expect_jobs(self) -> None:
+        """Make a claim due, whatever a pending one returns."""
+        self.notifications += 1
+        self.should_claim = True
+
     def rescan(self) -> None:
         """Claim from the start of the queues again, where released jobs are."""
         self._cursor = {}
@@ -152,7 +166,7 @@ class Poller:
     def served_queues(self) -> tuple[str, ...]:
         """Return the queues for a handover. Handovers may replace claims for long, so this also looks for new queues."""
         if self.queues.refresh_if_stale():
-            self._expect_jobs()
+            self.expect_jobs()
         if self.queues.should_discover and self.queues.discover():
             self.should_claim = True
         return self.queues.names
@@ -198,7 +212,7 @@ class Poller:
         if jobs_wait:
             self.queues.expect_pause()
         if self.queues.refresh_if_due():
-            self._expect_jobs()
+            self.expect_jobs()
 
     def promote(self, share: bool = False) -> None:
         """Queue the scheduled jobs that are due, if it is time to.
@@ -206,7 +220,7 @@ class Poller:
         A worker that is running jobs and can be woken should `share`, or the few that keep the timers would run all such jobs.
         """
         if self.promoter.promote(self.asleep, self._selective if share and self.asleep else None):
-            self._expect_jobs()
+            self.expect_jobs()
             if self.asleep:
                 # On Postgres, a promotion that lost to this one keeps the rows locked until it commits, so the claim may skip
                 # them. No other worker was woken for them.
@@ -218,11 +232,6 @@ class Poller:
         if self._notified and self._quiet_until:
             times.append(self._quiet_until)
         return min(times if self._limit_opens_at is None else [*times, self._limit_opens_at])
-
-    def _expect_jobs(self) -> None:
-        """Make a claim due, whatever a pending one returns."""
-        self.notifications += 1
-        self.should_claim = True
 
     def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:
         """The store checks for pauses too: this worker may not have learned of one yet."""

@@ -156,7 +156,7 @@ class Restarter:
         """Count the jobs of replaced workers against the concurrency."""
         with self._lock:
             self._draining = [worker for worker in self._draining if not worker.wait(0)]
-        self._worker._slots.withhold(sum(len(worker._slots.in_flight) for worker in self._draining))
+        self._worker._slots.withhold([each.job.queue for worker in self._draining for each in list(worker._slots.in_flight)])
 
     def _replace(self, crash: str | None) -> None:
         while self._outdated.is_set():  # a cell or a module usually declares several things

@@ -25,7 +25,7 @@ from rota._utils.loops import EventLoop, running_loop
 from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
-from rota.rules.queue_choice import QueuesOption
+from rota.rules.queue_choice import QueuesOption, SlotsOption, slots_by_queue
 from rota.tasks.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
@@ -34,6 +34,8 @@ from rota.worker.reruns import RerunGuard
 from rota.worker.worker import AppT, Worker
 
 log = logging.getLogger("rota")
+
+_DEFAULT_SLOTS = 4
 
 
 class WSGI(Protocol):
@@ -46,7 +48,7 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
     """The options of `EmbeddedWorker`, which documents them and their defaults."""
 
     queues: QueuesOption | None
-    concurrency: int
+    concurrency: SlotsOption
     lease: float | timedelta | str
     poll: float | timedelta | str
     poll_minimum: float | timedelta | str
@@ -55,6 +57,7 @@ class EmbeddedWorkerOptions(TypedDict, total=False):
     own_loop: bool
     prestart: int
     exclude_queues: Sequence[str] | None
+    prefetch: int | None
 
 
 class EmbeddedWorker(Generic[AppT]):
@@ -62,7 +65,8 @@ class EmbeddedWorker(Generic[AppT]):
 
     - `queues`: the queues to serve, or `None` for all. With weights, as in `{"mail": 3, "reports": 1}`, they take turns.
     - `exclude_queues`: the queues not to serve.
-    - `concurrency`: the number of jobs that run at once.
+    - `concurrency`: the number of jobs that run at once. With `{None: 4, "video": 1}`, at most one is from the queue `video`.
+    - `prefetch`: the most jobs to claim beyond the slots. With 0, a crash repeats no more jobs than there are slots.
     - `lease`: the time without a heartbeat after which its jobs are requeued.
     - `poll`: the longest time between polls when no notification arrives.
     - `poll_minimum`: rate-limited tasks shorten `poll` to their interval, but not below this.
@@ -98,7 +102,7 @@ class EmbeddedWorker(Generic[AppT]):
         app: AppT,
         *,
         queues: QueuesOption | None = None,
-        concurrency: int = 4,
+        concurrency: SlotsOption = _DEFAULT_SLOTS,
         lease: float | timedelta | str = 60.0,
         poll: float | timedelta | str = 1.0,
         poll_minimum: float | timedelta | str = 0.05,
@@ -107,6 +111,7 @@ class EmbeddedWorker(Generic[AppT]):
         own_loop: bool = False,
         prestart: int = 0,
         exclude_queues: Sequence[str] | None = None,
+        prefetch: int | None = None,
     ) -> None:
         check_flag("own_loop", own_loop)
         self.app = app
@@ -115,7 +120,7 @@ class EmbeddedWorker(Generic[AppT]):
         self._abort = threading.Event()
         self._options = EmbeddedWorkerOptions(
             queues=queues,
-            concurrency=concurrency,
+            concurrency=slots_by_queue(concurrency, _DEFAULT_SLOTS),
             lease=lease,
             poll=poll,
             poll_minimum=poll_minimum,
@@ -123,6 +128,7 @@ class EmbeddedWorker(Generic[AppT]):
             name=name,
             prestart=prestart,
             exclude_queues=exclude_queues,
+            prefetch=prefetch,
         )
         self._shutdown_timeout = to_duration(shutdown_timeout, "shutdown_timeout") / SECOND
         self._console = ConsoleReporter()
