@@ -75,6 +75,14 @@ def test_app_option_uses_an_existing_app(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_worker_takes_the_slots_of_its_own_queues_from_the_settings(tmp_path: Path) -> None:
+    worker = {"concurrency": {"video": 2, "pdf": 1}, "prefetch": 0}
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), {"worker": worker}, **MAIL)
+    project.scenario("migrate")
+    assert "with 8 slots, at most 2 for video;" in project.manage("rota", "worker", "--burst", "--queues", "default,video")
+
+
+@pytest.mark.slow
 def test_worker_runs_every_kind_of_task(shared_url: str, tmp_path: Path) -> None:
     options = {
         "imports": ["shop.unlisted"],

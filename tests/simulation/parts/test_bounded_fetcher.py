@@ -1,0 +1,35 @@
+"""What the bounds of a worker count besides its own claims."""
+
+from __future__ import annotations
+
+import pytest
+
+from rota.model import Released
+from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
+
+
+def bounded(worker, uncommitted=(), **bounds):
+    vars(worker.slots).update(bounds)
+    sources = (worker.app, worker.slots, worker.registration, worker.poller, worker.shutdown, worker.hooks, worker.requests)
+    return BoundedFetcher(*sources, lambda: uncommitted)
+
+
+@pytest.mark.parametrize(("slots", "bounds"), [(2, {"prefetch": 0}), (4, {"queue_slots": {"default": 2}})])
+def test_a_job_that_is_delivered_beyond_a_bound_is_released(parts, slots, bounds):
+    worker = parts(slots=slots)
+    jobs = [attempt.job for attempt in worker.claim(3)]
+    [(attempt, outcome)] = bounded(worker, **bounds).begin(jobs, worker.id, {})
+    assert [each.job for each in worker.started] == jobs[:2]
+    assert (attempt.job, type(outcome), outcome.keeps_position) == (jobs[2], Released, True)
+
+
+def test_a_replaced_workers_jobs_keep_the_slots_of_their_queue(parts):
+    worker = parts(slots=8)
+    fetcher = bounded(worker, queue_slots={"default": 3})
+    worker.slots.withhold(["default", "mail", "default"])
+    assert fetcher.claim_request(worker.id, False).limit == 1
+
+
+def test_a_job_whose_transaction_is_open_counts_against_the_prefetch(parts):
+    worker = parts(slots=3)
+    assert bounded(worker, worker.claim(1), prefetch=0).claim_size() == 2
