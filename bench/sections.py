@@ -7,7 +7,6 @@ from dataclasses import dataclass
 
 from bench import estimates
 from bench.figures import Results
-from bench.measures import kill
 
 
 @dataclass(frozen=True)
@@ -60,6 +59,14 @@ FLEET_EVENTS = {
     **{name: name for name in ("due job", "job due in a second", "job due in an hour", "job with a retry", "batch of three")},
 }
 """The label of each cost that the fleet measure reports."""
+
+KILL_SETTINGS = {
+    "near": "Nearby",
+    "near 0": "Nearby, `--prefetch 0`",
+    "far": "30 ms away",
+    "far 50": "30 ms away, `--prefetch 50`",
+    "far 0": "30 ms away, `--prefetch 0`",
+}
 
 READ_PAGES = (
     *("/", "/queues", "/tasks", "/jobs", "/jobs?state=failed", "/jobs?state=running", "/jobs?q=absent", "/jobs/ID"),
@@ -141,8 +148,8 @@ SECTIONS = (
         "moment. Repeated jobs are those that had started and have no stored outcome: the most in three kills.",
         "kill",
         rota_only=tuple(
-            Figure(f"{setting.label}: {label}", setting.key(figure))
-            for setting in kill.SETTINGS
+            Figure(f"{setting}: {label}", f"kill {key} {figure}")
+            for key, setting in KILL_SETTINGS.items()
             for label, figure in (("jobs per second", "rate"), ("repeated", "repeated"))
         ),
         unit="Store and option",

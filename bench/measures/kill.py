@@ -26,13 +26,8 @@ class Setting:
     far: bool
     prefetch: int | None
 
-    @property
-    def label(self) -> str:
-        where = f"{ROUND_TRIP * 1000:g} ms away" if self.far else "Nearby"
-        return where if self.prefetch is None else f"{where}, `--prefetch {self.prefetch}`"
-
     def key(self, figure: str) -> str:
-        return f"kill {'far' if self.far else 'near'} {self.prefetch} {figure}"
+        return f"kill {'far' if self.far else 'near'}{'' if self.prefetch is None else f' {self.prefetch}'} {figure}"
 
     def applies_to(self, contender: Contender) -> bool:
         return is_rota(contender) and not (self.far and contender.store == "sqlite")
