@@ -60,7 +60,7 @@ from rota.tasks.parents import Parent
 from rota.tasks.resources import Resource
 from rota.tasks.saved_steps import Step
 from rota.tasks.streams import StreamItem
-from rota.tasks.task import BoundTask, Task
+from rota.tasks.task import BoundTask, Task, TaskDefaults
 
 if TYPE_CHECKING:
     from rota.rules.explain import Explanation
@@ -115,6 +115,7 @@ __all__ = [
     "StoreUnavailable",
     "StreamItem",
     "Task",
+    "TaskDefaults",
     "Transition",
     "WaitTimeout",
     "Waiting",

@@ -14,6 +14,7 @@ from django_backend.core_project import Project, database_of
 def test_checks_name_each_mistake(tmp_path: Path) -> None:
     options = {
         "shedules": {},
+        "timeout": 30,
         "imports": ["shop.missing"],
         "defaults": {"retries": 3},
         "worker": {"threads": 2},
@@ -37,6 +38,7 @@ def test_checks_name_each_mistake(tmp_path: Path) -> None:
     lines = project.manage("check", "--tag", "rota", status=1).splitlines()
     expected = [
         ("E001", "'shedules': did you mean 'schedules'?"),
+        ("E001", "['timeout'] is an option of a task: to set it for all, move it into"),
         ("E001", "'retries'"),
         ("E001", "'threads'"),
         ("E001", "'concurency': did you mean 'concurrency'?"),
@@ -79,6 +81,12 @@ def test_checks_find_mistakes_that_would_otherwise_show_late_or_never(tmp_path: 
     assert [each for each in expected if each not in output] == []
     assert output.count("(rota.") == len(expected)
     assert not (tmp_path / "site.db").exists()
+
+
+def test_the_stores_timeout_warns_under_its_earlier_name(tmp_path: Path) -> None:
+    options = {"url": "redis://cache", "store": {"timeout": 5}, "defaults": {"version": 2}}
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), options)
+    assert "['store']['timeout'] limits no task" in project.manage("check")
 
 
 def test_other_databases_need_a_url(tmp_path: Path) -> None:

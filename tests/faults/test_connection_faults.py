@@ -77,7 +77,7 @@ def proxy(kind: str, url: str, request: pytest.FixtureRequest) -> Iterator[Fault
 @pytest.fixture
 def proxied(proxy: FaultProxy) -> Iterator[Rota]:
     """An app behind the proxy. `app` connects directly."""
-    with Rota(proxy.url, timeout=TIMEOUT) as app:
+    with Rota(proxy.url, reply_timeout=TIMEOUT) as app:
 
         @app.task(name="note")
         def note() -> None: ...
@@ -218,7 +218,7 @@ def test_threads_that_open_a_silent_store_together_fail_together(proxy: FaultPro
         link.on_request = lambda data: link.silence() if b"set_config" in data or b"EVALSHA" in data else None
 
     proxy.on_connect = arm
-    with Rota(proxy.url, timeout=TIMEOUT) as app, ThreadPoolExecutor(30) as threads:
+    with Rota(proxy.url, reply_timeout=TIMEOUT) as app, ThreadPoolExecutor(30) as threads:
         began = time.monotonic()
         for call in [threads.submit(app.stats) for _ in range(30)]:
             with pytest.raises(StoreUnavailable, match="no reply to a request"):
@@ -305,7 +305,7 @@ def test_a_lock_wait_that_exhausts_the_pooler_is_logged_and_not_cut_short(
 ) -> None:
     with (
         bouncing(postgres_server.directory, default_pool_size=1) as bouncer,
-        Rota(bouncer.url(schema=schema_of(url)), timeout=TIMEOUT) as app,
+        Rota(bouncer.url(schema=schema_of(url)), reply_timeout=TIMEOUT) as app,
     ):
         app.stats()
         wait_out_a_lock(postgres_server, url, lambda: app.send("note"))
@@ -317,7 +317,7 @@ def test_a_lock_wait_at_the_connection_limit_is_not_cut_short(url: str, postgres
     with postgres_server.connect() as admin:
         admin.execute("create role rationed login connection limit 1 in role pg_read_all_data, pg_write_all_data")
         try:
-            with Rota(url.replace("//postgres@", "//rationed@"), timeout=TIMEOUT, max_size=1) as app:
+            with Rota(url.replace("//postgres@", "//rationed@"), reply_timeout=TIMEOUT, max_size=1) as app:
                 app.send("note")
                 wait_out_a_lock(postgres_server, url, lambda: app.send("note"))
                 assert app.stats().states[State.QUEUED] == 2
@@ -342,13 +342,13 @@ def test_a_silent_sentinel_is_skipped() -> None:
 @pytest.mark.parametrize("timeout", [0, -1, True, None])
 def test_an_invalid_timeout_is_refused(url: str, timeout: object) -> None:
     with pytest.raises(ConfigError, match="timeout="):
-        open_store(url, timeout=timeout)
+        open_store(url, reply_timeout=timeout)
 
 
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
 def test_jobs_are_asked_to_stop_while_the_dispatcher_is_blocked(app: Rota, proxy: FaultProxy) -> None:
     started, stopped = threading.Event(), threading.Event()
-    with Rota(proxy.url, timeout=600, connect_timeout=600) as proxied:
+    with Rota(proxy.url, reply_timeout=600, connect_timeout=600) as proxied:
 
         @proxied.task(name="polite")
         def polite() -> None:

@@ -24,7 +24,7 @@ ENQUEUES: dict[str, Callable[[Rota], object]] = {
 def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_goes_on(
     frail: PostgresServer, way: str
 ) -> None:
-    with Rota(frail.url(connect_timeout="2"), timeout=4) as app:
+    with Rota(frail.url(connect_timeout="2"), reply_timeout=4) as app:
 
         @app.task(name="note")
         def note(text: str) -> None: ...
@@ -37,7 +37,7 @@ def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_
 
 def test_an_enqueue_that_waits_for_a_lock_is_not_given_up(frail: PostgresServer) -> None:
     with (
-        Rota(frail.url(), timeout=1) as app,
+        Rota(frail.url(), reply_timeout=1) as app,
         frail.connect() as watcher,
         frail.connect() as other,
         ThreadPoolExecutor() as threads,

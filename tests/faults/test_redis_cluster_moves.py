@@ -168,7 +168,7 @@ def test_a_killed_primary_loses_only_its_last_jobs(cluster: RedisCluster, prefix
 
 
 def test_a_half_migrated_store_is_unavailable_and_unchanged(cluster: RedisCluster, prefix: str, url: str) -> None:
-    with Rota(url, timeout=0.3) as app:
+    with Rota(url, reply_timeout=0.3) as app:
         first = app.named("quick").using(key="once").enqueue()
         with cluster.migrating(prefix):
             with pytest.raises(StoreUnavailable, match=r"the slot of the jobs is migrating .* --cluster fix"):

@@ -239,7 +239,7 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
 
 
 def test_a_round_trip_without_a_reply_times_out_like_any_other_call(frail_redis: RedisServer) -> None:
-    with closing(open_store(frail_redis.url(), timeout=0.5)) as store:
+    with closing(open_store(frail_redis.url(), reply_timeout=0.5)) as store:
         worker = join(store)
         with closing(store.line()) as line:
             frail_redis.pause()

@@ -10,7 +10,23 @@ from typing import Any, assert_type
 
 import aiosqlite
 
-from rota import Cron, CurrentJob, Event, FailedAttempt, Job, Limit, Retry, Rota, RotaError, State, Task, current_job, outputs
+from rota import (
+    Blueprint,
+    Cron,
+    CurrentJob,
+    Event,
+    FailedAttempt,
+    Job,
+    Limit,
+    Retry,
+    Rota,
+    RotaError,
+    State,
+    Task,
+    TaskDefaults,
+    current_job,
+    outputs,
+)
 from rota.testing import Clock, assert_enqueued, assert_not_enqueued, drain_through, enqueued, fresh_store
 from rota.worker import Worker
 from rota.worker.embedded.worker import EmbeddedWorker
@@ -224,3 +240,16 @@ def batches() -> None:
     assert_type(measure.using(delay=5).enqueue("a"), Job[int])
     assert_type(insert.enqueue(1), Job[None])
     measure(["a", "b"])
+
+
+policy: TaskDefaults = {"timeout": "5m", "max_attempts": 3, "rate": Limit("1/s", name="api")}
+Rota("memory://", defaults=policy).include(Blueprint(defaults={"queue": "mail", "timeout": None}))
+
+
+@app.resource(queues=["gpu"])
+def model() -> Iterator[bytes]:
+    yield b""
+
+
+async def predict() -> None:
+    assert_type(await model.aget(), bytes)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from rota import CurrentJob, Job, Limit, Retry, Rota, current_job, outputs
+from rota import Blueprint, CurrentJob, Job, Limit, Retry, Rota, current_job, outputs
 
 app = Rota("memory://")
 
@@ -96,3 +96,9 @@ def workflows() -> None:
     current_job().step("note", plain, "42")  # wrong
     numbers: list[int] = current_job().gather("notes", plain, [(1,)])  # wrong
     print(numbers)
+
+
+def defaults() -> None:
+    Rota(defaults={"timout": 300})  # wrong
+    Rota(defaults={"max_attempts": "3"})  # wrong
+    Blueprint(defaults={"name": "mail"})  # wrong

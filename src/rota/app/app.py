@@ -7,10 +7,11 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterat
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
-from functools import cached_property
+from functools import cached_property, wraps
 from inspect import unwrap
 from itertools import islice
-from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, overload
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, cast, overload
 
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
@@ -28,7 +29,7 @@ from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRo
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
 from rota.rules.job_logs import LogMode, check_mode
-from rota.rules.limits import ConcurrencyOption, Declared, RateOption
+from rota.rules.limits import ConcurrencyOption, RateOption
 from rota.rules.options import (
     Options,
     UserConnection,
@@ -77,7 +78,7 @@ from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.stored_schedules import StoredSchedules
-from rota.tasks.task import Task, TaskDecorator, check_function, check_isolated
+from rota.tasks.task import Task, TaskDecorator, TaskDefaults, check_function, check_isolated
 
 if TYPE_CHECKING:
     from rota import admin
@@ -87,12 +88,14 @@ if TYPE_CHECKING:
     from rota.rules import retry_policies, schedule_changes, wait_limits
     from rota.stores.shared import option_names
     from rota.tasks import declarations, redaction
+    from rota.tasks import defaults as task_defaults
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 else:
     admin = LazyModule("rota.admin")
     schedule_edits = LazyModule("rota.app.schedules")
     declarations = LazyModule("rota.tasks.declarations")
+    task_defaults = LazyModule("rota.tasks.defaults")
     redaction = LazyModule("rota.tasks.redaction")
     host = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
@@ -105,7 +108,21 @@ else:
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
 TaskOrName = Task[..., Any, Any] | NamedTask | str
+
+_OMITTED = object()
+
+
+def _marking_omitted(method: F) -> F:
+    """Pass `_OMITTED` for each keyword that the caller leaves out, because even `timeout=None` overrides a default."""
+    omitted = dict.fromkeys(method.__kwdefaults__ or (), _OMITTED)
+
+    @wraps(method)
+    def marked(*args: Any, **kwargs: Any) -> Any:
+        return method(*args, **omitted | kwargs)
+
+    return cast(F, marked)
 
 
 class Rota:
@@ -117,6 +134,7 @@ class Rota:
     The store is opened on first use, but a keyword that no store takes raises `ConfigError` at once.
     If `url=None` or an empty `ROTA_URL` leads to `rota.db`, its first use logs a warning, because a variable may be missing.
 
+    - `defaults`: options for every task that does not set them, such as `{"timeout": 300}`; see `task`.
     - `keep_succeeded`, `keep_failed`, `keep_cancelled`: how long finished jobs are retained, in seconds or as a `timedelta`.
       `None` keeps them forever; `0` deletes them as they finish. The defaults are a day, forever and a week.
     - `max_payload`: the maximum size of a job's arguments, in bytes.
@@ -153,6 +171,7 @@ class Rota:
         self,
         url: str | None = None,
         *,
+        defaults: TaskDefaults | None = None,
         keep_succeeded: float | timedelta | str | None = DAY,
         keep_failed: float | timedelta | str | None = None,
         keep_cancelled: float | timedelta | str | None = 7 * DAY,
@@ -169,7 +188,10 @@ class Rota:
         if clock is not None and not callable(clock):
             raise ConfigError(f"clock={safe_repr(clock)}: pass a function that returns an aware datetime")
         if store_options:
-            option_names.check_option_names(store_options, unwrap(Rota.__init__).__kwdefaults__)
+            option_names.check_option_names(store_options, unwrap(Rota.__init__).__kwdefaults__, task_defaults.OPTIONS)
+            if "timeout" in store_options:
+                option_names.warn_of_timeout(url, "Rota(timeout=…)")
+        self.task_defaults = checked_defaults(defaults)
         check_flag("eager", eager)
         check_flag("history", history)
         self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
@@ -220,6 +242,7 @@ class Rota:
         keep_cancelled: Keep = ...,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
+    @_marking_omitted
     def task(
         self,
         function: Any = None,
@@ -271,62 +294,27 @@ class Rota:
           began with, and a worker with a lower one leaves the job to others.
         - `keep_succeeded`, `keep_failed`, `keep_cancelled`: how long its finished jobs are retained, as for the app.
 
-        Raises `ConfigError` for an invalid option or a duplicate name.
+        An omitted option comes from the `defaults` of the blueprint or the app, if they have it. Raises `ConfigError` for an
+        invalid option or a duplicate name.
         """
-        options = Options(
-            queue=check_name("queue", queue),
-            priority=check_priority(priority),
-            max_attempts=check_attempts(max_attempts),
-            expires=None if expires is None else check_expires(expires),
-        )
-        policy = DEFAULT if retry is DEFAULT else retry_policies.policy_of(retry)
-        check_flag("at_most_once", at_most_once)
-        if at_most_once:
-            if retry is not DEFAULT and not isinstance(policy, retry_policies.Never):
-                raise ConfigError(
-                    f"retry={safe_repr(retry)} contradicts at_most_once=True: omit retry, and raise rota.Retry in the task "
-                    "where another attempt is safe"
-                )
-            policy = retry_policies.never
-        time_limit = None if timeout is None else check_timeout("timeout", timeout)
-        if name is not None:
-            check_name("task", name)
-        check_flag("keep_result", keep_result)
-        check_flag("isolated", isolated)
-        check_strict_steps(strict_steps)
-        check_mode(job_logs)
-        check_version(version)
-        retention = task_retention(keep_succeeded, keep_failed, keep_cancelled)
+        given = {option: value for option, value in locals().items() if option in _TASK_OPTIONS and value is not _OMITTED}
+        _task_factory(given)
 
         def declare(function: Callable[..., Any]) -> Task[..., Any, Any]:
-            check_function(function)
-            task_name = check_name("task", name_of(function) if name is None else name)
-            is_coroutine, soft_limit = is_coroutine_function(function), None
-            if soft_timeout is not None:
-                soft_limit = check_soft_timeout(soft_timeout, time_limit, isolated=isolated, is_coroutine=is_coroutine)
-            task: Task[..., Any, Any] = (BatchTask if is_item_function(function) else Task)(
-                self._client,
-                function,
-                task_name,
-                options,
-                policy=policy,
-                timeout=time_limit,
-                keep_result=keep_result,
-                isolated=isolated,
-                is_coroutine=is_coroutine,
-                limits=_limits(task_name, function, concurrency, rate),
-                at_most_once=at_most_once,
-                soft_timeout=soft_limit,
-                fair=None if fair is None else FairKey(task_name, function, fair),
-                strict_steps=strict_steps,
-                job_logs=job_logs,
-                version=version,
-                retention=retention,
-            )
+            task = self._new_task(function, given)
             self._register(task)
             return task
 
         return declare if function is None else declare(function)
+
+    def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
+        return new_task(self._client, function, given, self.task_defaults)
+
+    def _own_task(self, function: Callable[..., Any], **options: Any) -> Task[..., Any, Any]:
+        """Declare a task that Rota provides, such as a mailer's. It takes none of the app's defaults."""
+        task = new_task(self._client, function, options)
+        self._register(task)
+        return task
 
     def batch(
         self,
@@ -597,21 +585,39 @@ class Rota:
         return self._client.add_hook(When.FAILURE, function)
 
     @overload
-    def resource(self, function: Callable[[], AbstractAsyncContextManager[T]], /, *, per: Per = "process") -> Resource[T]: ...
+    def resource(
+        self,
+        function: Callable[[], AbstractAsyncContextManager[T]],
+        /,
+        *,
+        per: Per = "process",
+        queues: Sequence[str] | None = None,
+    ) -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], AbstractContextManager[T]], /, *, per: Per = "process") -> Resource[T]: ...
+    def resource(
+        self, function: Callable[[], AbstractContextManager[T]], /, *, per: Per = "process", queues: Sequence[str] | None = None
+    ) -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], AsyncIterator[T]], /, *, per: Per = "process") -> Resource[T]: ...
+    def resource(
+        self, function: Callable[[], AsyncIterator[T]], /, *, per: Per = "process", queues: Sequence[str] | None = None
+    ) -> Resource[T]: ...
     @overload
-    def resource(self, function: Callable[[], Iterator[T]], /, *, per: Per = "process") -> Resource[T]: ...
+    def resource(
+        self, function: Callable[[], Iterator[T]], /, *, per: Per = "process", queues: Sequence[str] | None = None
+    ) -> Resource[T]: ...
     @overload
-    def resource(self, /, *, per: Per = "process") -> ResourceDecorator: ...
-    def resource(self, function: Callable[[], Any] | None = None, /, *, per: Per = "process") -> Any:
+    def resource(self, /, *, per: Per = "process", queues: Sequence[str] | None = None) -> ResourceDecorator: ...
+    def resource(
+        self, function: Callable[[], Any] | None = None, /, *, per: Per = "process", queues: Sequence[str] | None = None
+    ) -> Any:
         """Register a hook that opens and closes something. Tasks call `get()` on the returned `Resource` for its value.
 
         The hook is a generator function with one `yield`, or a function that returns a context manager; sync or async. Each
         process that runs jobs enters it before the first job and exits it after the last. An async hook runs on the tasks'
         event loop. If it raises at start-up, no job is claimed and `ResourceError` is raised.
+
+        With `queues`, only the workers that serve one of them open it at start-up. Elsewhere it opens when a job first asks for
+        it, and an error fails that attempt.
 
         With `per="job"`, it opens at its first use in an attempt, and closes before the outcome is recorded. It sees the task's
         exception at its `yield`, and its own errors fail the attempt. One that a step opens closes with that step.
@@ -634,8 +640,8 @@ class Rota:
         unloading
         """
         if function is None:
-            return lambda function: self.resource(function, per=per)
-        resource: Resource[Any] = Resource(function, self.runtime.value_of, per)
+            return lambda function: self.resource(function, per=per, queues=queues)
+        resource: Resource[Any] = Resource(function, self.runtime, per, queues)
         if per == "process":
             self._add_resource(resource)
         return resource
@@ -1345,9 +1351,90 @@ def _timestamp_or_none(now: datetime | str | None) -> Micros | None:
     return None if now is None else timestamp_of(now, "now")
 
 
-def _limits(
-    task: str, function: Callable[..., Any], concurrency: ConcurrencyOption | None, rate: RateOption | None
-) -> tuple[Declared, ...]:
-    if concurrency is None and rate is None:
-        return ()
-    return declared_limits(task, function, concurrency, rate)
+_TASK_OPTIONS: dict[str, Any] = unwrap(Rota.task).__kwdefaults__
+"""The options of a task, with Rota's own defaults."""
+
+
+def checked_defaults(defaults: TaskDefaults | None) -> task_defaults.Defaults | None:
+    """Validate the `defaults` of an app or a blueprint. Raises `ConfigError`."""
+    if defaults is None or defaults == {}:
+        return None
+    checked = task_defaults.Defaults(defaults)
+    _task_factory(checked.options)
+    return checked
+
+
+def new_task(
+    client: Client, function: Callable[..., Any], given: dict[str, Any], *defaults: task_defaults.Defaults | None
+) -> Task[..., Any, Any]:
+    """Return a task with these options. Earlier `defaults` win over later ones. Raises `ConfigError`."""
+    check_function(function)
+    if not (layers := [each.options for each in defaults if each is not None]):
+        return _task_factory(given)(client, function)
+    is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
+    options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
+    try:
+        task = _task_factory(options)(client, function)
+        if task.isolated:
+            check_isolated(task)
+    except ConfigError as error:
+        if inherited := [name for name in options if name not in given]:
+            error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
+        raise
+    return task
+
+
+def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]], Task[..., Any, Any]]:
+    """Validate the options of a task as far as that needs no function, and return what makes the task from one."""
+    chosen = SimpleNamespace(**_TASK_OPTIONS | given)
+    options = Options(
+        queue=check_name("queue", chosen.queue),
+        priority=check_priority(chosen.priority),
+        max_attempts=check_attempts(chosen.max_attempts),
+        expires=None if chosen.expires is None else check_expires(chosen.expires),
+    )
+    policy = DEFAULT if chosen.retry is DEFAULT else retry_policies.policy_of(chosen.retry)
+    if check_flag("at_most_once", chosen.at_most_once):
+        if chosen.retry is not DEFAULT and not isinstance(policy, retry_policies.Never):
+            raise ConfigError(
+                f"retry={safe_repr(chosen.retry)} contradicts at_most_once=True: omit retry, and raise rota.Retry in the task "
+                "where another attempt is safe"
+            )
+        policy = retry_policies.never
+    timeout = None if chosen.timeout is None else check_timeout("timeout", chosen.timeout)
+    if chosen.name is not None:
+        check_name("task", chosen.name)
+    check_flag("keep_result", chosen.keep_result)
+    check_flag("isolated", chosen.isolated)
+    check_strict_steps(chosen.strict_steps)
+    check_mode(chosen.job_logs)
+    check_version(chosen.version)
+    retention = task_retention(chosen.keep_succeeded, chosen.keep_failed, chosen.keep_cancelled)
+
+    def make(client: Client, function: Callable[..., Any]) -> Task[..., Any, Any]:
+        name = check_name("task", name_of(function) if chosen.name is None else chosen.name)
+        is_coroutine, soft_timeout = is_coroutine_function(function), None
+        if chosen.soft_timeout is not None:
+            soft_timeout = check_soft_timeout(chosen.soft_timeout, timeout, isolated=chosen.isolated, is_coroutine=is_coroutine)
+        is_limited = chosen.concurrency is not None or chosen.rate is not None
+        return (BatchTask if is_item_function(function) else Task)(
+            client,
+            function,
+            name,
+            options,
+            policy=policy,
+            timeout=timeout,
+            keep_result=chosen.keep_result,
+            isolated=chosen.isolated,
+            is_coroutine=is_coroutine,
+            limits=declared_limits(name, function, chosen.concurrency, chosen.rate) if is_limited else (),
+            at_most_once=chosen.at_most_once,
+            soft_timeout=soft_timeout,
+            fair=None if chosen.fair is None else FairKey(name, function, chosen.fair),
+            strict_steps=chosen.strict_steps,
+            job_logs=chosen.job_logs,
+            version=chosen.version,
+            retention=retention,
+        )
+
+    return make

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import lru_cache, partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from msgspec.structs import replace
 
-from rota.app.app import Rota
+from rota.app.app import Rota, checked_defaults, new_task
 from rota.app.includes import Includable, including_apps
 from rota.errors import ConfigError
 from rota.stores.base import Store
@@ -18,7 +19,7 @@ from rota.tasks.environment import current
 from rota.tasks.hooks import Hook
 from rota.tasks.resources import Resource
 from rota.tasks.schedules import Entry
-from rota.tasks.task import Task
+from rota.tasks.task import Task, TaskDefaults
 
 
 class Blueprint(Includable):
@@ -27,8 +28,10 @@ class Blueprint(Includable):
     Its decorators are those of `Rota`, and its hooks apply only to its own tasks. A task can always be called directly.
     Enqueueing it before it is included raises `ConfigError`.
 
-    >>> tasks = Blueprint()
-    >>> @tasks.task(queue="mail")
+    `defaults` has options for each of its tasks that does not set them. They win over the `defaults` of the app.
+
+    >>> tasks = Blueprint(defaults={"queue": "mail"})
+    >>> @tasks.task
     ... def greet(name: str) -> None:
     ...     print("hello,", name)
     >>> app = Rota("memory://")
@@ -39,8 +42,8 @@ class Blueprint(Includable):
     >>> app.close()
     """
 
-    def __init__(self) -> None:
-        self._collector = collector = _Collector(self)
+    def __init__(self, *, defaults: TaskDefaults | None = None) -> None:
+        self._collector = collector = _Collector(self, defaults)
         self.task = collector.task
         self.batch = collector.batch
         self.on_enqueue = collector.on_enqueue
@@ -96,9 +99,8 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
     if isinstance(previous, Rota) and not isinstance(previous, _Collector):
         with previous._packages.deferred():
             if previous.tasks.get(task.name) is task:
-                kept = object.__new__(type(task))
-                vars(kept).update(vars(task), _task=kept, preferred_client=None)
-                previous.tasks[task.name] = kept
+                previous.tasks[task.name] = task._copy_for(previous._client)
+    task._apply_defaults(app.task_defaults)
     task.client, task.hooks = app._client, app.hooks
     with app._packages.deferred():
         app.tasks[task.name] = task
@@ -107,14 +109,22 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
 class _Collector(Rota):
     """An app without a store, which validates a blueprint's declarations and passes them on."""
 
-    def __init__(self, blueprint: Blueprint) -> None:
+    def __init__(self, blueprint: Blueprint, defaults: TaskDefaults | None) -> None:
         super().__init__("memory://")
         self.lazy_store = _NoStore("memory://", {})
         self._blueprint = blueprint
+        self._own_defaults = checked_defaults(defaults)
+
+    def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
+        make = partial(new_task, self._client, function, given, self._own_defaults)
+        task = make()
+        task._share(lru_cache(maxsize=8)(make))
+        return task
 
     def _register(self, task: Task[..., Any, Any]) -> None:
         def declare(app: Rota) -> None:
-            app._register(task)
+            app._register(copy := task._copy_for(app._client))
+            task.second_import = copy.second_import
             if not task.second_import:
                 _bind(task, app)
 
@@ -127,8 +137,11 @@ class _Collector(Rota):
         self._blueprint._declare(lambda app: app._add_hook(replace(hook, among=self.tasks)))
 
     def _add_schedule(self, entry: Entry) -> None:
+        def declare(app: Rota) -> None:
+            app._add_schedule(entry if entry.job_for is None else replace(entry, job=entry.job_for(app._client)))
+
         super()._add_schedule(entry)
-        self._blueprint._declare(lambda app: app._add_schedule(entry))
+        self._blueprint._declare(declare)
 
     def _add_resource(self, resource: Resource[Any]) -> None:
         super()._add_resource(resource)

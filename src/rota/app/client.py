@@ -185,10 +185,12 @@ class Client:
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
         return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
 
-    def schedule(self, when: str | Timing, job: NewJob, *, repeated: bool = False) -> None:
+    def schedule(
+        self, when: str | Timing, job: NewJob, *, repeated: bool = False, job_for: Callable[[Any], NewJob] | None = None
+    ) -> None:
         """Declare a schedule. A `repeated` declaration is ignored if the app has it already."""
         if not (repeated and (known := self.app.schedule_registry) is not None and known.has(job.task, when)):
-            self.app._add_schedule(Entry(timing_of(when), job))
+            self.app._add_schedule(Entry(timing_of(when), job, job_for=job_for))
 
     def save_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
         check_may_write("saves a schedule")

@@ -142,7 +142,7 @@ class _Rehearsal:
 
     def _prepare(self, task: Task[..., Any, Any]) -> None:
         if not self._replayed:
-            self._stack.enter_context(self._app.runtime.inline())
+            self._stack.enter_context(self._app.runtime.inline(lambda _: False))  # steps do not run, so they need none
             self._stack.enter_context(_without_django_signal())
         if task.isolated and task.name not in self._replayed:
             log.warning("%s is isolated, but the rehearsal runs its code outside steps in this process", task.name)

@@ -22,7 +22,6 @@ def declare(celery: Any, rota: Rota, queue: str | None) -> None:
     """Declare the task that sends entries and, with a `queue` for its jobs, the schedules."""
     entries = entries_of(celery)
 
-    @rota.task(name="rota.celery.beat", priority=_PRIORITY)
     def send(name: str) -> None:
         if (entry := entries.get(name)) is None:
             raise ConfigError(f"this worker's beat_schedule has no entry {name!r}: give the queue's workers the same schedule")
@@ -33,8 +32,9 @@ def declare(celery: Any, rota: Rota, queue: str | None) -> None:
         for run in _runs(when, due):
             _send(celery, name, entry, run)
 
+    task = rota._own_task(send, name="rota.celery.beat", priority=_PRIORITY)
     for name, entry in entries.items() if queue is not None else ():
-        send.using(queue=queue).schedule(timing_of(celery, name, entry), name)
+        task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
 
 
 def entries_of(celery: Any) -> dict[str, Any]:

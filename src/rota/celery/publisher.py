@@ -68,7 +68,7 @@ def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
 def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | None, attempts: int) -> NamedTask:
     with _declaring:  # a declared task has its defaults without a read of the store
         if task not in rota.tasks:
-            rota.task(name=task)(_declared_elsewhere)
+            rota._own_task(_declared_elsewhere, name=task)
     return rota.named(task).using(queue=queue, priority=priority, timeout=timeout, max_attempts=attempts)
 
 

@@ -84,7 +84,7 @@ class Runner:
 
     def declare(self) -> None:
         self.declare_new()
-        self._rota.task(name=TERMINATED)(self._report_terminated)
+        self._rota._own_task(self._report_terminated, name=TERMINATED)
         self._rota.on_failure(self._report_failure)
         log.addFilter(self._is_news)
 
@@ -130,14 +130,15 @@ class Runner:
         if (per_second := rate(task.rate_limit)) and not self._celery.conf.worker_disable_rate_limits:
             options.setdefault("rate", task.rate_limit if _is_plain(task.rate_limit) else f"{round(per_second * 86400) or 1}/d")
         options |= {"retry": partial(_redelivery, task)} if task.acks_late else {"at_most_once": True}
-        self._rota.task(
+        self._rota._own_task(
+            run,
             name=task.name,
             queue=self._celery.conf.task_default_queue,
             max_attempts=publisher.attempts_of(task),
             timeout=task.time_limit or self._celery.conf.task_time_limit or None,
             isolated=self._isolated,
             **options,
-        )(run)
+        )
 
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
         job, first = current_job(), _message_of(task, arguments)

@@ -141,7 +141,7 @@ class Alias:
     def _add(self, app: Rota, path: str) -> Executor:
         task = declared_tasks[path]
         try:
-            executor = Executor(app, self.name, task, self.config.task_options(path, declared_options(task)))
+            executor = Executor(app, self.name, task, self.config.task_options(task, declared_options(task)))
         except ConfigError as error:
             raise ConfigError(f"{self.config.where()} cannot be applied to {path}: {error}") from None
         self._executors[path] = executor

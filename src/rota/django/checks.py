@@ -19,7 +19,6 @@ from rota.django.discovery import add_schedule, configured_task, import_listed, 
 from rota.django.execution import Executor
 from rota.django.task import declared_options
 from rota.errors import ConfigError, DriverMissing
-from rota.rules.limits import limits_of
 from rota.rules.queue_choice import slots_by_queue
 from rota.stores import open_store
 from rota.tasks.task import Task
@@ -175,14 +174,14 @@ def _trial_dashboard(config: Config) -> None:
 
 
 def _trial_defaults(config: Config) -> None:
-    defaults = {name: value for name, value in config.defaults.items() if name in TASK_OPTIONS}
-    Rota("").task(**defaults)
-    limits_of("a task", defaults.get("concurrency"), defaults.get("rate"))
+    defaults: Any = {name: value for name, value in config.defaults.items() if name in TASK_OPTIONS}
+    version = defaults.pop("version", 1)  # a default only here
+    Rota("", defaults=defaults).task(version=version)
 
 
 def _trial_task(config: Config, path: str) -> None:
     task = configured_task(config, path)
-    Executor(Rota(""), config.alias, task, config.task_options(path, declared_options(task)))
+    Executor(Rota(""), config.alias, task, config.task_options(task, declared_options(task)))
 
 
 def _trial_schedule(config: Config, name: str) -> None:

@@ -6,9 +6,11 @@ from collections.abc import Collection, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
+from asgiref.sync import iscoroutinefunction
 from django.utils.module_loading import import_string
 
 from rota.errors import ConfigError
+from rota.tasks.defaults import with_defaults
 from rota.tasks.propagation import ContextPropagator
 
 TASK_OPTIONS = (
@@ -91,17 +93,18 @@ class Config:
         except (ImportError, ConfigError) as error:
             raise ConfigError(f"{self.where('context')} is invalid: {error}") from error
 
-    def task_options(self, path: str, declared: Mapping[str, Any]) -> dict[str, Any]:
+    def task_options(self, task: Any, declared: Mapping[str, Any]) -> dict[str, Any]:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
-        own = {**declared, **self.tasks.get(path, {})}
-        merged = {**self.defaults, **own}
-        if own.get("at_most_once") and "retry" not in own:
-            merged.pop("retry", None)  # the default is for the other tasks
+        own = {**declared, **self.tasks.get(task.module_path, {})}
+        merged = with_defaults(own, [self.defaults], is_coroutine=iscoroutinefunction(task.func))
         return {name: value for name, value in merged.items() if name in TASK_OPTIONS}
 
     def problems(self) -> Iterator[str]:
         """Yield a message for each unknown or malformed option. Imports nothing."""
-        yield from unknown_options(self.where(), self.options, (*_TYPES, *APP_OPTIONS))
+        misplaced = [name for name in self.options if name in TASK_OPTIONS and name not in APP_OPTIONS]
+        for name in misplaced:
+            yield f"{self.where(name)} is an option of a task: to set it for all, move it into {self.where('defaults')}."
+        yield from unknown_options(self.where(), self.options, (*_TYPES, *APP_OPTIONS), reported=misplaced)
         yield from unknown_options(self.where("dashboard"), self.dashboard, DASHBOARD_OPTIONS)
         for name, (types, description) in _TYPES.items():
             if name in self.options and not isinstance(self.options[name], types):
@@ -129,10 +132,12 @@ def misplaced_options(alias: str, params: Mapping[str, Any]) -> Iterator[str]:
             yield f"TASKS[{alias!r}] has the key {name!r}, which Django ignores: move it into 'OPTIONS' as {option!r}."
 
 
-def unknown_options(where: str, given: Collection[str], known: Collection[str]) -> Iterator[str]:
+def unknown_options(
+    where: str, given: Collection[str], known: Collection[str], reported: Collection[str] = ()
+) -> Iterator[str]:
     """Yield a message for each given name that is not known."""
     for name in given:
-        if name not in known:
+        if name not in known and name not in reported:
             similar = get_close_matches(str(name).lower(), list(known), 1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"the options are {', '.join(sorted(known))}."
             yield f"{where} has the unknown option {name!r}: {advice}"

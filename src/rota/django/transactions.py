@@ -22,6 +22,7 @@ from rota.model.jobs import row_of_new
 from rota.rules.options import Options
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.chunks import peek
+from rota.stores.shared.option_names import warn_of_timeout
 from rota.stores.sql import rows
 from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
 from rota.stores.transactions.django import in_own_transaction, pending_callbacks
@@ -36,6 +37,8 @@ class ProjectApp(Rota):
 
     def __init__(self, config: Config) -> None:
         super().__init__("", **config.app_options)
+        if "timeout" in config.store:
+            warn_of_timeout(config.url or "", config.where("store", "timeout"))
         self.lazy_store = self.project_store = ProjectStore(config)
         self._client = _ProjectClient(self, self.project_store)
         del self.propagator

@@ -106,6 +106,9 @@ class InlineConfig:
     stored_schedules: StoredSchedules | None = None
     unknown_task_remedy: str = ""
 
+    def serves(self, queue: str) -> bool:
+        return self.queues is None or queue in self.queues
+
 
 def run_one(config: InlineConfig) -> Event | None:
     """Claim and run the first due job. Return its event, or `None` if no job is due.
@@ -120,7 +123,7 @@ def run_call(config: InlineConfig) -> list[Event]:
     # As in a worker, jobs run outside the caller's transaction scope.
     with (
         ConnectionScope.none(),
-        config.runtime.inline(),
+        config.runtime.inline(config.serves),
         _registered_worker(config) as worker,
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,
@@ -133,7 +136,7 @@ def drain(config: InlineConfig) -> list[Event]:
     events: list[Event] = []
     with (
         ConnectionScope.none(),
-        config.runtime.inline(),
+        config.runtime.inline(config.serves),
         _registered_worker(config) as worker,
         _recording(config) as history,
         AfterHooks(config.hooks, config.restore) as after,

@@ -143,7 +143,8 @@ class Mailer:
         def deliver(message: RenderedMessage) -> Delivery:
             return self._perform(message)
 
-        self.task: Task[[RenderedMessage], Delivery, Delivery] = app.task(
+        self.task: Task[[RenderedMessage], Delivery, Delivery] = app._own_task(
+            deliver,
             name=name,
             queue=queue,
             max_attempts=max_attempts,
@@ -151,7 +152,7 @@ class Mailer:
             rate=rate,
             concurrency=concurrency,
             keep_result=True,
-        )(deliver)
+        )
         """The task that sends the messages enqueued by `deliver_later`."""
 
     def deliver(self, message: EmailMessage | RenderedMessage) -> Delivery:

@@ -39,6 +39,10 @@ _UNSUPPORTED = {
     "sqs": "Amazon SQS",
 }
 _POSTGRES_OPTIONS = frozenset({"listen_url", "notify"})
+TIMEOUT_ADVICE = (
+    "To limit how long tasks run, put 'timeout' into `defaults`, as in defaults={'timeout': 300}. For how long a connection "
+    "to Postgres or Redis waits for a reply, rename it to reply_timeout"
+)
 _TRIAL_TIMEOUT = 1.0
 """Seconds to wait for a locked SQLite file when the caller may be holding the lock."""
 _EXTRAS = {
@@ -76,8 +80,14 @@ def open_store(url: str, **options: object) -> Store:
     except TypeError as error:
         # A third-party store may have an option of the same name as Celery's.
         hint = celery_hint("app", options) if scheme in _BUILT_IN else ""
+        if scheme in ("sqlite", "memory") and "timeout" in options:
+            hint = hint or TIMEOUT_ADVICE
         message = f"the store {scheme}:// does not take these options ({', '.join(options)}): {error}"
         raise ConfigError(f"{message}. {hint}" if hint else message) from error
+
+
+def is_built_in(url: str) -> bool:
+    return scheme_of(normalize_url(url)) in _BUILT_IN
 
 
 def as_it_is(url: str) -> dict[str, Any]:

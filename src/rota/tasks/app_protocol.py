@@ -23,6 +23,7 @@ class App(Protocol):
     clock: Clock | None
     eager: bool
     including_modules: list[str]
+    task_defaults: Any
 
     @property
     def store(self) -> Store: ...

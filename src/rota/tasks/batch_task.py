@@ -10,7 +10,7 @@ from datetime import timedelta
 from functools import reduce
 from operator import or_
 from types import FunctionType, NoneType, UnionType
-from typing import Any, Generic, Protocol, TypedDict, TypeVar, get_args, get_origin, overload
+from typing import Any, Generic, Protocol, TypeVar, get_args, get_origin, overload
 
 from msgspec.structs import replace
 
@@ -23,47 +23,30 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
 from rota.model.batches import Batching, Group, group_id, with_group
 from rota.rules.batches import MAX_SIZE
-from rota.rules.job_logs import LogMode
 from rota.rules.limit_partitions import batch_key, partitions_of
-from rota.rules.limits import ConcurrencyOption, Limit, RateOption
-from rota.rules.settings import Keep
+from rota.rules.limits import Limit
 from rota.tasks.decorators import as_called, entry_point, is_coroutine_function
 from rota.tasks.names import name_of, named_function
 from rota.tasks.outputs import Output
 from rota.tasks.soft_timeout import with_soft_timeout
-from rota.tasks.task import Task, check_function
+from rota.tasks.task import CommonOptions, Task, check_function
 
 T = TypeVar("T")
 R = TypeVar("R")
 C_co = TypeVar("C_co", covariant=True)
 
-_REFUSED = {
+REFUSED_OPTIONS = {
     "at_most_once": "a batch finds a bad item by running the others again; pass max_attempts=1 for no retries",
     "strict_steps": "a batch has no steps",
     "version": "a batch has no steps",
 }
 
 
-class BatchOptions(TypedDict, total=False):
+class BatchOptions(CommonOptions, total=False):
     """The options of `Rota.task` that `Rota.batch` takes."""
 
     name: str | None
-    queue: str
-    priority: int
-    max_attempts: int
-    retry: object
-    timeout: float | timedelta | str | None
-    keep_result: bool
-    isolated: bool
-    concurrency: ConcurrencyOption | None
-    rate: RateOption | None
-    expires: float | timedelta | str | None
-    soft_timeout: float | timedelta | str | None
     fair: Callable[[Any], object] | None
-    job_logs: LogMode | None
-    keep_succeeded: Keep
-    keep_failed: Keep
-    keep_cancelled: Keep
 
 
 class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):
@@ -142,7 +125,7 @@ def batch_decorator(
     if isinstance(size, bool) or not isinstance(size, int) or not 1 <= size <= MAX_SIZE:
         raise ConfigError(f"size={brief(size)}: a batch has from 1 to {MAX_SIZE:,} items")
     span = to_duration(wait, "wait")
-    for name, reason in _REFUSED.items():
+    for name, reason in REFUSED_OPTIONS.items():
         if name in given:
             raise ConfigError(f"{name} is not an option of a batch: {reason}")
     if unknown := sorted(given.keys() - BatchOptions.__annotations__.keys()):
@@ -153,9 +136,10 @@ def batch_decorator(
         check_function(function)
         parameter = _list_parameter(function)
         options: dict[str, Any] = {**given, "name": given.get("name") or name_of(function)}
-        options["fair"] = _by_name("fair", given.get("fair"), parameter)
-        for kind in ("concurrency", "rate"):
-            options[kind] = _limits_by_name(options.get(kind), parameter)
+        if "fair" in given:
+            options["fair"] = _by_name("fair", given["fair"], parameter)
+        for kind in options.keys() & {"concurrency", "rate"}:
+            options[kind] = _limits_by_name(options[kind], parameter)
         return task(**options)(_item_function(Batching(function, parameter, size, span, _by_name("by", by, parameter))))
 
     return declare

@@ -29,6 +29,9 @@ class ResourceHolder:
     """Starts to open the resources on a running loop, and puts their values into `values` while they are open.
 
     If the task is cancelled from outside, as `asyncio.run` does at its end, it awaits `on_cancel` and closes the resources.
+
+    A resource with `queues` has a holder to itself. If its hook is sync, it opens even while a job that waits for it blocks
+    the loop.
     """
 
     def __init__(
@@ -46,12 +49,16 @@ class ResourceHolder:
         self._values = values
         self._on_cancel = on_cancel
         self._exits: list[tuple[Resource[Any], Callable[[], Awaitable[object]]]] = []
+        self._begun = False
         self._requested = False
         self._unwinding = False
         self._calls: SimpleQueue[tuple[Callable[[], object], Future[Any]] | None] = SimpleQueue()
         self._thread: threading.Thread | None = None
         self._call = Call(loop, self._hold())
         self.closed = self._call.done
+        self.on_demand = any(resource.queues is not None for resource in resources)
+        if self.on_demand and resources[0].is_sync:
+            context.run(self._submit, partial(self._enter_without_loop, resources[0]))
         self._call.schedule(context)  # last, because the loop's thread uses this object at once
 
     @property
@@ -59,22 +66,33 @@ class ResourceHolder:
         """Whether the loop's owner has cancelled the task, which means that the loop is ending."""
         return not self._requested and self._call.task is not None and self._call.task.cancelling() > 0
 
+    @property
+    def task(self) -> asyncio.Task[None] | None:
+        return self._call.task
+
     def close(self) -> None:
         """Begin to close the resources, or abort their start-up. Returns immediately."""
         with suppress(RuntimeError):  # the loop is closed
             self._call.loop.call_soon_threadsafe(self._request_close)
 
     def _request_close(self) -> None:
-        if not self._unwinding and not self.cancelled and self._call.task is not None:
+        if not self._begun and not self.closed.is_set():  # cancelled now, the task would close nothing
+            self._call.loop.call_soon(self._request_close)
+        elif not self._unwinding and not self.cancelled and self._call.task is not None:
             self._requested = True
             self._call.task.cancel()
 
     async def _hold(self) -> None:
+        self._begun = True
         try:
-            for resource in self.resources:
-                await self._enter(resource)
+            if self._thread is not None:
+                await self._in_thread(lambda: None)  # until `_enter_without_loop` has returned
+            else:
+                for resource in self.resources:
+                    await self._enter(resource)
             self.settled.set()
-            await asyncio.Event().wait()
+            if self.error is None:
+                await asyncio.Event().wait()
         except ResourceError as error:
             self.error = error
         except asyncio.CancelledError:
@@ -101,7 +119,14 @@ class ResourceHolder:
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and (self._requested or self.cancelled):
                 raise
-            raise ResourceError(f"resource {resource.name} failed to start: {kind_and_message(error)}") from error
+            raise _start_error(resource, error) from error
+
+    def _enter_without_loop(self, resource: Resource[Any]) -> None:
+        try:
+            self._enter_sync(resource, resource.manager())
+        except BaseException as error:  # noqa: BLE001  # raised in those who wait
+            self.error = _start_error(resource, error)
+        self.settled.set()
 
     def _enter_sync(self, resource: Resource[Any], manager: Any) -> None:
         self._values[resource] = manager.__enter__()
@@ -119,6 +144,12 @@ class ResourceHolder:
             del self._values[resource]
 
     async def _in_thread(self, call: Callable[[], Any]) -> Any:
+        value, error = await asyncio.wrap_future(self._submit(call))
+        if error is not None:
+            raise error
+        return value
+
+    def _submit(self, call: Callable[[], Any]) -> Future[Any]:
         if self._thread is None:
             # Not an executor, which refuses work once the interpreter has begun to exit.
             thread = threading.Thread(target=copy_context().run, args=(self._serve,), name="rota-resources", daemon=True)
@@ -126,10 +157,7 @@ class ResourceHolder:
             self._thread = thread
         future: Future[Any] = Future()
         self._calls.put((call, future))
-        value, error = await asyncio.wrap_future(future)
-        if error is not None:
-            raise error
-        return value
+        return future
 
     def _serve(self) -> None:
         while (item := self._calls.get()) is not None:
@@ -139,3 +167,9 @@ class ResourceHolder:
                     future.set_result((call(), None))
                 except BaseException as error:  # noqa: BLE001  # as a value, because a future cannot carry StopIteration
                     future.set_result((None, error))
+
+
+def _start_error(resource: Resource[Any], cause: BaseException) -> ResourceError:
+    error = ResourceError(f"resource {resource.name} failed to start: {kind_and_message(cause)}")
+    error.__cause__ = cause
+    return error

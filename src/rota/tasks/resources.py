@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
 
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.signatures import read_signature
+from rota._utils.threads import sleep
 from rota.codec.values import brief
 from rota.errors import ConfigError
+from rota.rules.options import check_queues
 from rota.tasks.origin import current_origin
 
 if TYPE_CHECKING:
@@ -22,6 +24,15 @@ T = TypeVar("T")
 
 Per = Literal["process", "job"]
 ResourceFunction = Callable[[], AbstractAsyncContextManager[T] | AbstractContextManager[T] | AsyncIterator[T] | Iterator[T]]
+POLL_INTERVAL = 0.05
+"""Seconds between the checks of a caller that waits for resources to open or close."""
+
+
+class Provider(Protocol):
+    """An app's `Runtime`."""
+
+    def value_of(self, resource: Resource[T]) -> T: ...
+    def opening(self, resource: Resource[Any], *, blocking: bool) -> Iterator[None]: ...
 
 
 class Resource(Generic[T]):
@@ -37,16 +48,24 @@ class Resource(Generic[T]):
     {'tea': 0}
     """
 
-    def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T], per: Per = "process") -> None:
+    def __init__(
+        self, function: ResourceFunction[T], provider: Provider, per: Per = "process", queues: Sequence[str] | None = None
+    ) -> None:
         if per not in get_args(Per):
             raise ConfigError(f"per={brief(per)}: pass 'job', or 'process' for a value that all jobs of a process share")
+        if per == "job" and queues is not None:
+            raise ConfigError("a resource with per='job' opens only in the jobs that ask for it: omit queues")
         self.per = per
+        self.queues = check_queues(queues)
+        """The queues whose workers open it at their start, or `None` if every worker does."""
         self.manager = _manager_factory(function)
         """Returns a new context manager."""
         self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
         """Whether the hook is a class that needs no event loop. Its constructor may block."""
+        self.is_sync = self.is_sync_class or inspect.isgeneratorfunction(inspect.unwrap(function))
+        """Whether the hook is known to need no event loop. A plain function may return either kind of context manager."""
         self.overrides: list[T] = []
-        self.find = find
+        self.provider = provider
         self.origin = current_origin()
         named: Any = getattr(function, "func", function)  # of a partial
         named = named if hasattr(named, "__qualname__") else type(named)
@@ -57,15 +76,18 @@ class Resource(Generic[T]):
     def get(self) -> T:
         """Return the value that the hook provided. A per-job resource opens at the first call, which raises its errors.
 
-        Raises `ResourceError` if the resource is not available here.
+        So does a resource of other queues. Raises `ResourceError` if the resource is not available here.
         """
         if self.overrides:
             return self.overrides[-1]
-        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.find(self)
+        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.provider.value_of(self)
         return value
 
     async def aget(self) -> T:
-        """Async version of `get`, which a per-job resource needs if its hook is async."""
+        """Async version of `get`, for a resource that may open at this call: one that is per job, or that has `queues`."""
+        if self.queues is not None and not self.overrides:
+            for _ in self.provider.opening(self, blocking=False):
+                await sleep(POLL_INTERVAL)
         value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
         return value
 

@@ -16,7 +16,7 @@ from rota._utils.fork import ForkGuard
 from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
 from rota._utils.threads import in_new_thread
 from rota.errors import ResourceError
-from rota.tasks.environment import Environment, current, waiting_loops
+from rota.tasks.environment import Environment, Serves, current, waiting_loops
 from rota.tasks.resources import Resource
 
 T = TypeVar("T")
@@ -75,7 +75,7 @@ class Runtime:
 
     def add(self, resource: Resource[Any]) -> None:
         """Add a resource, or replace the same one from an earlier run of its code."""
-        resource.find = self.value_of
+        resource.provider = self
         for at, other in enumerate(self.resources):
             if other.name == resource.name and "<" not in other.name and resource.origin.reruns(other.origin):
                 self.resources[at] = resource
@@ -104,19 +104,19 @@ class Runtime:
         environment.close()
 
     @contextmanager
-    def inline(self, *, needs_loop: bool = True) -> Iterator[None]:
+    def inline(self, serves: Serves, *, needs_loop: bool = True) -> Iterator[None]:
         """Select and open the environment for jobs that run in the caller. Raises `ResourceError`."""
         self._fork.check()
         loop = running_loop()
         waiting = waiting_loops.set(waiting_loops.get() if loop is None else (*waiting_loops.get(), loop))
-        environment = self._for_caller(needs_loop)
+        environment = self._for_caller(serves, needs_loop)
         temporary = environment is None
         environment = environment or Environment(ThreadLoop("rota-inline-loop"), self.resources)
         selected = current.set(environment)
         copied = mutable.set(find_mutable())
         try:
             if self.resources:
-                environment.open()
+                environment.open(serves)
             yield
         finally:
             mutable.reset(copied)
@@ -155,10 +155,10 @@ class Runtime:
         # Without resources there is nothing to share, and a job that blocks one worker's loop spares the other workers.
         return next((each for each in live if not each.borrowed and self.resources), None)
 
-    def _for_caller(self, needs_loop: bool) -> Environment | None:
+    def _for_caller(self, serves: Serves, needs_loop: bool) -> Environment | None:
         """Return the first environment that the caller can wait for, or `None` if it is blocking all their loops."""
         for environment in self._candidates():
-            if not environment.would_deadlock or (not needs_loop and environment.is_open):
+            if not environment.would_deadlock or (not needs_loop and environment.is_open(serves)):
                 return environment
         return None
 
@@ -191,10 +191,9 @@ class Runtime:
     def value_of(self, resource: Resource[T]) -> T:
         environment = current.get()
         if environment is None or resource not in environment.values:
-            # The caller is a request, a thread that a job started or another app's job.
-            loop = running_loop()
-            known = [each for each in (*self._environments, *self._inherited) if resource in each.values]
-            environment = next((each for each in known if each.events.loop is loop), known[0] if known else None)
+            for _ in self.opening(resource, blocking=True):
+                pass
+            environment = self._holding(resource)
         try:
             value: T = ({} if environment is None else environment.values)[resource]
         except KeyError:
@@ -203,3 +202,28 @@ class Runtime:
                 "process, and to resources declared after it. To call a task directly, use `with resource.override(value):`"
             ) from None
         return value
+
+    def opening(self, resource: Resource[Any], *, blocking: bool) -> Iterator[None]:
+        """Open a resource that has `queues`, if the caller needs that; see `Environment.opening`."""
+        if resource.queues is None:
+            return
+        environment = current.get()
+        if environment is None or resource not in environment.resources:
+            if self._holding(resource) is not None:
+                return
+            environment = _nearest([each for each in self._environments if not each.ended])
+        # `caller_loop` runs only now and then, for apps that had no resource when the job began.
+        if environment is not None and environment.events is not caller_loop and environment.can_open(resource):
+            yield from environment.opening(resource, blocking=blocking)
+
+    def _holding(self, resource: Resource[Any]) -> Environment | None:
+        """Return an environment in which the resource is open."""
+        if (environment := current.get()) is not None and resource in environment.values:
+            return environment
+        # The caller is a request, a thread that a job started or another app's job.
+        return _nearest([each for each in (*self._environments, *self._inherited) if resource in each.values])
+
+
+def _nearest(environments: list[Environment]) -> Environment | None:
+    loop = running_loop()
+    return next((each for each in environments if each.events.loop is loop), next(iter(environments), None))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
+from typing import Any
 
 from msgspec import Struct, field
 
@@ -32,6 +34,8 @@ class Entry(Struct, frozen=True):
     cron: Timing
     job: NewJob
     origin: Origin = field(default_factory=current_origin)
+    job_for: Callable[[Any], NewJob] | None = None
+    """For a blueprint's schedule, returns the job with the defaults of a client's app."""
 
 
 class ScheduleRegistry:

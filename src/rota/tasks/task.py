@@ -19,7 +19,9 @@ from collections.abc import (
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cache
-from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, Self, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, Self, TypedDict, TypeVar, overload
+
+from msgspec.structs import replace as replace_fields
 
 from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
@@ -33,12 +35,12 @@ from rota.model.admin import Retention
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogMode
-from rota.rules.limits import Declared
+from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
-from rota.rules.schedule_options import with_given
+from rota.rules.schedule_options import DEFAULTS, with_given
 from rota.rules.schedules import timing_of
-from rota.rules.settings import StrictSteps
+from rota.rules.settings import Keep, StrictSteps
 from rota.stores.transactions import check_known
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.decorators import Decorated, as_called, entry_point
@@ -68,6 +70,41 @@ C_co = TypeVar("C_co", covariant=True)
 U_co = TypeVar("U_co", covariant=True)
 Calls = Iterable[Sequence[Any] | Mapping[str, Any]]
 """For each job, its arguments in order or by name."""
+
+
+class CommonOptions(TypedDict, total=False):
+    """The options of `Rota.task` that both `defaults` and `Rota.batch` take."""
+
+    queue: str
+    priority: int
+    max_attempts: int
+    retry: object
+    timeout: float | timedelta | str | None
+    keep_result: bool
+    isolated: bool
+    concurrency: ConcurrencyOption | None
+    rate: RateOption | None
+    expires: float | timedelta | str | None
+    soft_timeout: float | timedelta | str | None
+    job_logs: LogMode | None
+    keep_succeeded: Keep
+    keep_failed: Keep
+    keep_cancelled: Keep
+
+
+class TaskDefaults(CommonOptions, total=False):
+    """The type of `defaults`, for an app or a blueprint: the options of `Rota.task`, except `name` and `version`.
+
+    >>> from rota import Rota, TaskDefaults
+    >>> policy: TaskDefaults = {"timeout": 300, "max_attempts": 3}
+    >>> app = Rota("memory://", defaults=policy)
+    >>> app.task(name="ping")(lambda: None).options.max_attempts
+    3
+    """
+
+    at_most_once: bool
+    fair: Callable[..., object] | None
+    strict_steps: StrictSteps
 
 
 class Configurable(Generic[U_co]):
@@ -151,9 +188,23 @@ CALL_OPTIONS = tuple(name for name in inspect.signature(Configurable.using).para
 """The options of `using` that describe a job."""
 
 
+class _UnlessSet:
+    """An attribute that is computed at each read. Unlike a property, it costs nothing in an instance that sets it."""
+
+    def __init__(self, compute: Callable[[Any], object]) -> None:
+        self._compute = compute
+
+    def __get__(self, instance: object, owner: type) -> Any:
+        return self if instance is None else self._compute(instance)
+
+
 @hint_attributes("task")
 class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     """A task with enqueue options applied, as returned by `using`."""
+
+    if not TYPE_CHECKING:  # for a blueprint's task, these follow the app that receives the job
+        _task = _UnlessSet(lambda self: self._source._for_receiving_app())
+        _options = _UnlessSet(lambda self: self._options_for(self._task))
 
     def __init__(
         self,
@@ -162,8 +213,11 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         connection: UserConnection | None = None,
         given: frozenset[str] = frozenset(),
     ) -> None:
-        self._task = task
-        self._options = options
+        self._source = task
+        self._chosen = options
+        if task._remake is None:
+            self._task = task
+            self._options = options
         self._connection = connection
         self._given = given
         """The names of the options that were set explicitly, not inherited from the task's declaration."""
@@ -171,7 +225,15 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     def _with(self, given: dict[str, Any], connection: UserConnection | None) -> BoundTask[P, R]:
         if "after" in given:
             given["after"] = checked_after(self._task.client, self._task.name, given["after"])
-        return BoundTask(self._task, apply(self._options, given), connection, explicit_options(self._given, given))
+        return BoundTask(self._source, apply(self._chosen, given), connection, explicit_options(self._given, given))
+
+    def _options_for(self, task: Task[P, R, Any]) -> Options:
+        """Return the options that were given, and the others as they are in this copy of a blueprint's task."""
+        if not self._given:
+            return task.options
+        return replace_fields(
+            self._chosen, **{name: getattr(task.options, name) for name in DEFAULTS if name not in self._given}
+        )
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Store a job durably and return it. Raises `ArgumentsError` if the arguments are invalid or cannot be serialized."""
@@ -314,7 +376,15 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         task = self._task
         if self._connection is not None:
             raise ConfigError(f"workers enqueue {task.name} on its schedule: omit connection, or use save_schedule")
-        task.declared_on.schedule(when, self._template(args, kwargs, with_context=False), repeated=task.second_import)
+        job, defaults = self._template(args, kwargs, with_context=False), task._app_defaults
+
+        def job_for(client: Enqueuer) -> NewJob:
+            if client.app.task_defaults is defaults:
+                return job
+            other = self._source._copy_for(client)
+            return other._completed(new_job("", job.task, job.args, None, self._options_for(other)), args, kwargs)
+
+        task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
         if is_run_time(sys._getframe(1), task.client.app.lazy_store.is_open):
             log.warning(
                 "a schedule of %s is declared at run time, so only this process knows it, until it exits: use save_schedule",
@@ -389,6 +459,10 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     batching: Batching | None = None
     """Set for a task that `Rota.batch` has declared."""
+    _remake: Callable[[Any], Task[..., Any, Any]] | None = None
+    """For a blueprint's task, declares it again with the defaults of an app."""
+    _app_defaults: object = None
+    """The defaults that `_remake` was last applied with."""
 
     def __init__(
         self,
@@ -501,6 +575,28 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         """Which attempts keep their log: the task's `job_logs`, or else its app's."""
         return self.job_logs or self._client.app.settings.job_logs
 
+    def _share(self, remake: Callable[[Any], Task[..., Any, Any]]) -> None:
+        """Make this a blueprint's task, whose options depend on the app."""
+        self._remake = remake
+        del self._task, self._options
+
+    def _apply_defaults(self, defaults: object) -> None:
+        """Give a blueprint's task the options that it has in an app with these defaults. Raises `ConfigError`."""
+        if self._remake is not None and defaults is not self._app_defaults:
+            made = vars(self._remake(defaults))
+            vars(self).update({name: made[name] for name in made.keys() - _IDENTITY}, _app_defaults=defaults)
+
+    def _copy_for(self, client: Enqueuer) -> Self:
+        """Return a copy of a blueprint's task that belongs to this client's app alone. Raises `ConfigError`."""
+        copy = object.__new__(type(self))
+        vars(copy).update(vars(self), _source=copy, _client=client, hooks=client.hooks, preferred_client=None)
+        copy._apply_defaults(client.app.task_defaults)
+        return copy
+
+    def _for_receiving_app(self) -> Self:
+        client = self.client
+        return self if client.app.task_defaults is self._app_defaults else self._copy_for(client)
+
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         """Add what the task derives from a call."""
         job = job if self._decorated is None else self._decorated.recorded(job, args)
@@ -555,6 +651,10 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     def __repr__(self) -> str:
         return f"<Task {self.name}>"
+
+
+_IDENTITY = frozenset({"_source", "_task", "_options", "_client", "preferred_client", "hooks", "origin", "second_import"})
+"""The attributes of a `Task` that do not follow from its function and options."""
 
 
 class TaskDecorator(Protocol):

@@ -416,7 +416,7 @@ class Worker(Generic[AppT]):
     def _begin(self) -> Dispatcher | None:
         """Open resources, join the store and start the background threads. Return `None` if the worker is stopped first."""
         assert self._environment is not None
-        if not self._environment.open(self._stopping):
+        if not self._environment.open(self._choice.serves, self._stopping):
             return None
         if self._prestart:
             self._threads.children.prestart(self._prestart, list(self.app.tasks.values()), self._stopping)

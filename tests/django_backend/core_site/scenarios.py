@@ -212,6 +212,9 @@ def options():
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
         misfit = drained(tasks.count_orders.enqueue(no_such_parameter=1))
         assert (misfit.status, misfit.attempts, app.tasks["shop.tasks.count_orders"].at_most_once) == ("FAILED", 1, True)
+    changed = {"defaults": {"at_most_once": True}, "tasks": {"shop.tasks.count_orders": {"retry": 5}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        assert [app.tasks[f"shop.tasks.{name}"].at_most_once for name in ("echo", "count_orders")] == [True, False]
     assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry=5), tasks.echo.func)
 
     changed = {"tasks": {"shop.tasks.echo": {"version": 2}}}

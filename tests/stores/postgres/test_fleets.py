@@ -293,7 +293,7 @@ def test_listen_url_may_lead_to_a_proxy_that_keeps_sessions(
     with (
         postgres_server.schema() as direct,
         bouncing(postgres_server.directory, pool_mode="session") as proxy,
-        Rota(direct, listen_url=proxy.url(), timeout=2) as app,
+        Rota(direct, listen_url=proxy.url(), reply_timeout=2) as app,
     ):
         ran = threading.Semaphore(0)
         task = app.task(name="t")(lambda: ran.release())

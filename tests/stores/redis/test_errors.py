@@ -135,7 +135,7 @@ def test_an_untrusted_certificate_is_refused() -> None:
 
 
 def test_a_hung_server_is_an_outage() -> None:
-    with serving() as server, closing(open_store(server.url(), timeout=0.2)) as store:
+    with serving() as server, closing(open_store(server.url(), reply_timeout=0.2)) as store:
         store.open()
         server.pause()
         try:

@@ -257,7 +257,7 @@ def test_no_more_connections_are_open_than_allowed(server: RedisServer, keys: Re
 
 
 def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(server: RedisServer, keys: Redis) -> None:
-    with closing(open_store(server.url(), timeout=0.1)) as store:
+    with closing(open_store(server.url(), reply_timeout=0.1)) as store:
         assert len(store.insert(new() for _ in range(40_000))) == 40_000
 
 

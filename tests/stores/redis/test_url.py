@@ -123,7 +123,7 @@ def test_a_url_means_what_it_reports(url: str, meant: Address) -> None:
         ("redis://db?prefix", "'prefix' .* has no value; the parameters are prefix, db"),
         ("redis://db?prefix=", "'prefix' .* has no value"),
         ("redis://db?schema=x", "'schema' .* is unknown"),
-        ("redis://db?timeout=3", r"timeout cannot be set in the Redis URL: .* keyword, as in Rota\(url, timeout=…\)"),
+        ("redis://db?timeout=3", r"timeout cannot be set in the Redis URL: .* keyword, as in Rota\(url, reply_timeout=…\)"),
         ("redis://db?ssl_ca_certs=/a", "TLS settings need a TLS connection; write rediss://"),
         ("rediss://db?ssl_check_hostname=maybe", "must be true or false"),
         ("rediss://db?ssl_cert_reqs=some", "one of none, optional, required"),

@@ -239,7 +239,7 @@ def _perform(
         _runtimes.add(task.client.app.runtime)
         context = inherited(task.client.app.propagator or ())
         copied = context[mutable]
-        context.run(stack.enter_context, task.client.app.runtime.inline())
+        context.run(stack.enter_context, task.client.app.runtime.inline(lambda queue: queue == job.queue))
         context.run(mutable.set, copied)  # as in a worker, not as in an inline run
     except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
         send("raised", job.id, describe_error(error))

@@ -5,13 +5,14 @@ from __future__ import annotations
 import importlib
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from msgspec import Struct
 
 from rota.errors import ConfigError
+from rota.tasks import defaults
 from rota.tasks.app_protocol import App
 from rota.tasks.hooks import WRAP_JOBS
 from rota.tasks.task import Task
@@ -43,6 +44,8 @@ class TaskSource(Struct, frozen=True):
     """The modules that declare the app's resources."""
     includers: Sequence[str] = ()
     """The modules that include blueprints in the app."""
+    defaults: Mapping[str, bytes] = {}
+    """The app's defaults, pickled."""
 
 
 def source_of(task: Task[..., Any, Any]) -> TaskSource:
@@ -52,7 +55,10 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     resources = [resource.module for resource in app.runtime.resources]
     store = app.lazy_store.export()
     loader, includers = app.lazy_store.loader, app.including_modules
-    return TaskSource(task.__module__, task.__qualname__, task.name, hooks, loader, store, app.eager, resources, includers)
+    exported = {} if app.task_defaults is None else app.task_defaults.exported
+    return TaskSource(
+        task.__module__, task.__qualname__, task.name, hooks, loader, store, app.eager, resources, includers, exported
+    )
 
 
 def load_task(source: TaskSource) -> Task[..., Any, Any]:
@@ -67,6 +73,8 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
         for module in source.includers:
             with suppress(ImportError, ValueError):  # not a module, as a notebook; the blueprint then stands in for the app
                 importlib.import_module(module)
+        if task._remake is not None:
+            _adopt_defaults(task.client.app, source.defaults)
     for module in source.resources:
         importlib.import_module(module)
     app = task.client.app
@@ -74,6 +82,14 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
         app.lazy_store.adopt(*source.store)
     app.eager = source.eager
     return task
+
+
+def _adopt_defaults(app: Any, exported: Mapping[str, bytes]) -> None:
+    """Give the worker's defaults to a blueprint's tasks, which this process may have loaded with another app or none."""
+    if (adopted := defaults.adopt(exported, app.task_defaults)) is not app.task_defaults:
+        for task in app.tasks.values():
+            task._apply_defaults(adopted)
+        app.task_defaults = adopted
 
 
 def _find(module: str, qualname: str, name: str, store: tuple[str, bytes | None]) -> Task[..., Any, Any]:

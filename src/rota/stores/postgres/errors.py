@@ -134,7 +134,7 @@ _CONNECT_ERRORS = (
     ErrorPattern(
         "no reply to .* within",
         "the connection to Postgres at {location} went silent ({detail}): check any proxy or load balancer in between, or "
-        "raise the store's timeout; the request may still have taken effect",
+        "raise the store's reply_timeout; the request may still have taken effect",
     ),
     ErrorPattern(
         "timeout expired",

@@ -36,7 +36,7 @@ from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.url import PostgresUrl, read_url
 from rota.stores.shared.chunks import Peekable
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
-from rota.stores.shared.options import flag, integer, seconds, text
+from rota.stores.shared.options import flag, integer, reply_seconds, text
 from rota.stores.shared.passwords import Password, check_password
 from rota.stores.shared.url import normalize_url
 from rota.stores.sql.store import SqlStore
@@ -66,6 +66,7 @@ def open_postgres(
     migrate: bool = True,
     max_size: int = 4,
     connect_timeout: int | None = None,
+    reply_timeout: float = DEFAULT_TIMEOUT,
     timeout: float = DEFAULT_TIMEOUT,
     password: Password | None = None,
     _parameters: Callable[[], Mapping[str, object]] | None = None,
@@ -84,8 +85,8 @@ def open_postgres(
     - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
     - `max_size`: the maximum number of open connections, not counting those of clones and worker channels.
     - `connect_timeout`: in seconds. Default: the value in the URL, service file or environment, or else 5.
-    - `timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
-      waiting for a lock.
+    - `reply_timeout`: seconds without a reply after which a connection is replaced, unless the server is running the query or
+      waiting for a lock. `timeout` is its earlier name.
     - `password`: a function that returns the current password. It is called for each new connection, and overrides the URL's.
     """
     check_password(password)
@@ -96,7 +97,7 @@ def open_postgres(
     queries = Queries(name, notify=_flag(parsed, "notify", notify) is not False)
     if connect_timeout is not None:
         connect_timeout = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
-    timeout = seconds("timeout", timeout, least=0.001)
+    timeout = reply_seconds(reply_timeout, timeout)
     login = Login(password, _parameters)
     pool = Pool(parsed, _settings(parsed, connect_timeout, login), _flag(parsed, "pooler", pooler), max_size, timeout)
     listen_pool = None

@@ -99,7 +99,7 @@ from rota.stores.shared import transfer_lock
 from rota.stores.shared.completion import has_succeeded
 from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
-from rota.stores.shared.options import flag, integer, seconds, text
+from rota.stores.shared.options import flag, integer, reply_seconds, seconds, text
 from rota.stores.shared.passwords import Password, check_password
 from rota.stores.shared.waiters import Waiters
 
@@ -117,6 +117,7 @@ def open_redis(
     migrate: bool = True,
     max_size: int = 4,
     connect_timeout: float = 5.0,
+    reply_timeout: float = DEFAULT_TIMEOUT,
     timeout: float = DEFAULT_TIMEOUT,
     password: Password | None = None,
 ) -> RedisStore:
@@ -128,8 +129,9 @@ def open_redis(
 
     Every key starts with `prefix` in braces. It can also be set in the URL and defaults to "rota". With `migrate=False`, an
     uninitialized store is an error. `max_size` limits the pooled connections; clones and worker channels open their own.
-    `connect_timeout` and `timeout` are the seconds to wait for a connection and for a reply. `password` is a function that
-    returns the current password; it is called for each new connection, and overrides the URL's.
+    `connect_timeout` and `reply_timeout` are the seconds to wait for a connection and for a reply; `timeout` is the latter's
+    earlier name. `password` is a function that returns the current password; it is called for each new connection, and
+    overrides the URL's.
     """
     check_password(password)
     flag("migrate", migrate)
@@ -140,7 +142,7 @@ def open_redis(
         raise ConfigError(
             f"prefix={name!r} is invalid: remove the braces, which mark a cluster hash tag and which Rota adds itself"
         )
-    timeouts = Timeouts(seconds("connect_timeout", connect_timeout, least=0.001), seconds("timeout", timeout, least=0.001))
+    timeouts = Timeouts(seconds("connect_timeout", connect_timeout, least=0.001), reply_seconds(reply_timeout, timeout))
     cluster = Cluster(address, name) if address.cluster else None
     return RedisStore(address.shown, Client(Connections(address, timeouts, max_size, cluster), name), migrate)
 

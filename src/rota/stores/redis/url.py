@@ -27,7 +27,7 @@ _TLS = ("ssl_ca_certs", "ssl_ca_path", "ssl_certfile", "ssl_keyfile", "ssl_cert_
 _PARAMETERS = ("prefix", "db", "sentinel_username", "sentinel_password")
 _TLS_SCHEMES = ("rediss", "valkeys")
 _CERT_REQS = ("none", "optional", "required")
-_KEYWORDS = ("migrate", "max_size", "connect_timeout", "timeout")
+_KEYWORDS = ("migrate", "max_size", "connect_timeout", "reply_timeout", "timeout")
 """Store options that are keyword arguments of `Rota`, not URL parameters."""
 
 
@@ -135,7 +135,10 @@ def _query(text: str) -> dict[str, str]:
         if name not in (*_PARAMETERS, *_TLS, *_KEYWORDS, "password") and ("@" in text or "sentinel_password" in query):
             _raise_malformed()
         if name in _KEYWORDS:
-            raise ConfigError(f"{name} cannot be set in the Redis URL: pass it to Rota as a keyword, as in Rota(url, {name}=…)")
+            keyword = "reply_timeout" if name == "timeout" else name
+            raise ConfigError(
+                f"{name} cannot be set in the Redis URL: pass it to Rota as a keyword, as in Rota(url, {keyword}=…)"
+            )
         if not value or name not in (*_PARAMETERS, *_TLS):
             raise ConfigError(
                 f"{name!r} in the Redis URL is unknown or has no value; the parameters are {', '.join((*_PARAMETERS, *_TLS))}"

@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+import logging
+import re
 from collections.abc import Collection, Iterable
 
 from rota._utils.celery_hints import celery_hint
 from rota.errors import ConfigError
+from rota.stores import TIMEOUT_ADVICE, is_built_in
+
+log = logging.getLogger("rota")
 
 STORE_OPTIONS = frozenset({
     "connect_timeout", "journal", "listen_url", "max_size", "migrate", "network", "notify", "password", "patience", "pooler",
-    "prefix", "schema", "timeout", "_parameters",
+    "prefix", "reply_timeout", "schema", "timeout", "_parameters",
 })  # fmt: skip
 """The options of all built-in stores. The URL may still change, so the store checks which of them it takes."""
+_SYNONYMS = {"time_limit": "timeout", "retries": "max_attempts", "max_retries": "max_attempts", "options": "defaults"}
 
 
-def check_option_names(names: Collection[str], app_options: Iterable[str]) -> None:
+def check_option_names(names: Collection[str], app_options: Iterable[str], task_options: Collection[str]) -> None:
     """Raise `ConfigError` for a keyword that neither the app nor any store can take."""
     unknown = [name for name in names if name not in STORE_OPTIONS]
     if not unknown:
@@ -24,9 +30,23 @@ def check_option_names(names: Collection[str], app_options: Iterable[str]) -> No
 
     if entry_points(group="rota.stores"):  # their options are known only when one of them is opened
         return
-    known = sorted(name for name in {*app_options, *STORE_OPTIONS} if not name.startswith("_"))
+    known = sorted(name for name in {*app_options, *STORE_OPTIONS} if not name.startswith("_") and name != "timeout")
     if hint := celery_hint("app", unknown):
         raise ConfigError(f"Rota() does not take these options ({', '.join(unknown)}). {hint}")
-    near = get_close_matches(unknown[0], known, 1)
-    advice = f"did you mean {near[0]!r}?" if near else f"the options are {', '.join(known)}"
-    raise ConfigError(f"Rota() has no option {unknown[0]!r}: {advice}")
+    name, plain = unknown[0], re.sub("^(default|job|task)s?_", "", unknown[0])
+    plain = _SYNONYMS.get(plain, plain)
+    near = get_close_matches(plain, [*known, *task_options], 1)
+    if not near:
+        advice = f"the options are {', '.join(known)}"
+    elif near[0] in known:
+        advice = f"did you mean {near[0]!r}?"
+    else:
+        advice = f"to set {near[0]} for every task, pass defaults={{{near[0]!r}: …}}"
+        advice += "; a worker's number of slots is its own option, --concurrency" if near[0] == "concurrency" else ""
+    raise ConfigError(f"Rota() has no option {name!r}: {advice}")
+
+
+def warn_of_timeout(url: str, where: str) -> None:
+    """Warn of the store option `timeout`, which reads like a limit on tasks. A custom store may have its own of that name."""
+    if not url or is_built_in(url):
+        log.warning("%s limits no task. %s", where, TIMEOUT_ADVICE)

@@ -25,7 +25,7 @@ from rota._utils.loops import EventLoop, running_loop
 from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
-from rota.rules.queue_choice import QueuesOption, SlotsOption, slots_by_queue
+from rota.rules.queue_choice import QueuesOption, SlotsOption, choose_queues, slots_by_queue
 from rota.tasks.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
@@ -257,8 +257,9 @@ class EmbeddedWorker(Generic[AppT]):
         environment.inherit(context)
         environment.on_end.append(self._loop_ends)
         try:
+            choice = choose_queues(self._options["queues"], self._options["exclude_queues"])
             restarter = None if self.app.eager else self._new_restarter(environment)
-            if (wait and not environment.open(self._abort, watch=True)) or restarter is None:
+            if (wait and not environment.open(choice.serves, self._abort, watch=True)) or restarter is None:
                 return
             self._console.install()
             try:
