@@ -641,7 +641,7 @@ class Rota:
         """
         if function is None:
             return lambda function: self.resource(function, per=per, queues=queues)
-        resource: Resource[Any] = Resource(function, self.runtime, per, queues)
+        resource: Resource[Any] = Resource(function, self.runtime.value_of, per, queues)
         if per == "process":
             self._add_resource(resource)
         return resource

@@ -102,9 +102,11 @@ class Config:
     def problems(self) -> Iterator[str]:
         """Yield a message for each unknown or malformed option. Imports nothing."""
         misplaced = [name for name in self.options if name in TASK_OPTIONS and name not in APP_OPTIONS]
+        yield from unknown_options(
+            self.where(), [name for name in self.options if name not in misplaced], (*_TYPES, *APP_OPTIONS)
+        )
         for name in misplaced:
             yield f"{self.where(name)} is an option of a task: to set it for all, move it into {self.where('defaults')}."
-        yield from unknown_options(self.where(), self.options, (*_TYPES, *APP_OPTIONS), reported=misplaced)
         yield from unknown_options(self.where("dashboard"), self.dashboard, DASHBOARD_OPTIONS)
         for name, (types, description) in _TYPES.items():
             if name in self.options and not isinstance(self.options[name], types):
@@ -132,12 +134,10 @@ def misplaced_options(alias: str, params: Mapping[str, Any]) -> Iterator[str]:
             yield f"TASKS[{alias!r}] has the key {name!r}, which Django ignores: move it into 'OPTIONS' as {option!r}."
 
 
-def unknown_options(
-    where: str, given: Collection[str], known: Collection[str], reported: Collection[str] = ()
-) -> Iterator[str]:
+def unknown_options(where: str, given: Collection[str], known: Collection[str]) -> Iterator[str]:
     """Yield a message for each given name that is not known."""
     for name in given:
-        if name not in known and name not in reported:
+        if name not in known:
             similar = get_close_matches(str(name).lower(), list(known), 1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"the options are {', '.join(sorted(known))}."
             yield f"{where} has the unknown option {name!r}: {advice}"

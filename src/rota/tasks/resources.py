@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
 
@@ -28,13 +28,6 @@ POLL_INTERVAL = 0.05
 """Seconds between the checks of a caller that waits for resources to open or close."""
 
 
-class Provider(Protocol):
-    """An app's `Runtime`."""
-
-    def value_of(self, resource: Resource[T]) -> T: ...
-    def opening(self, resource: Resource[Any], *, blocking: bool) -> Iterator[None]: ...
-
-
 class Resource(Generic[T]):
     """Something that tasks use and Rota opens and closes, once in a process or for each job. Create one with `@app.resource`.
 
@@ -49,7 +42,11 @@ class Resource(Generic[T]):
     """
 
     def __init__(
-        self, function: ResourceFunction[T], provider: Provider, per: Per = "process", queues: Sequence[str] | None = None
+        self,
+        function: ResourceFunction[T],
+        find: Callable[[Resource[T]], T],
+        per: Per = "process",
+        queues: Sequence[str] | None = None,
     ) -> None:
         if per not in get_args(Per):
             raise ConfigError(f"per={brief(per)}: pass 'job', or 'process' for a value that all jobs of a process share")
@@ -65,7 +62,9 @@ class Resource(Generic[T]):
         self.is_sync = self.is_sync_class or inspect.isgeneratorfunction(inspect.unwrap(function))
         """Whether the hook is known to need no event loop. A plain function may return either kind of context manager."""
         self.overrides: list[T] = []
-        self.provider = provider
+        self.find = find
+        self.opening: Callable[..., Iterable[None]] | None = None
+        """`Runtime.opening` of the latest app that has this resource, if it has `queues`."""
         self.origin = current_origin()
         named: Any = getattr(function, "func", function)  # of a partial
         named = named if hasattr(named, "__qualname__") else type(named)
@@ -80,13 +79,13 @@ class Resource(Generic[T]):
         """
         if self.overrides:
             return self.overrides[-1]
-        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.provider.value_of(self)
+        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.find(self)
         return value
 
     async def aget(self) -> T:
         """Async version of `get`, for a resource that may open at this call: one that is per job, or that has `queues`."""
-        if self.queues is not None and not self.overrides:
-            for _ in self.provider.opening(self, blocking=False):
+        if self.opening is not None and not self.overrides:
+            for _ in self.opening(self, blocking=False):
                 await sleep(POLL_INTERVAL)
         value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
         return value

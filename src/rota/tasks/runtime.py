@@ -75,7 +75,8 @@ class Runtime:
 
     def add(self, resource: Resource[Any]) -> None:
         """Add a resource, or replace the same one from an earlier run of its code."""
-        resource.provider = self
+        resource.find = self.value_of
+        resource.opening = None if resource.queues is None else self.opening
         for at, other in enumerate(self.resources):
             if other.name == resource.name and "<" not in other.name and resource.origin.reruns(other.origin):
                 self.resources[at] = resource
