@@ -20,7 +20,8 @@ from rota._utils.version import __version__
 from rota.app import Rota
 from rota.codec import failure_of
 from rota.errors import ConfigError, DriverMissing
-from rota.execution.attempt import TIMED_OUT, Attempt, classify_error, timed_out
+from rota.execution.attempt import TIMED_OUT, Attempt
+from rota.execution.outcomes import classify_error, timed_out
 from rota.model import Failure
 from rota.model.control import Snooze, Suspend
 from rota.rules.options import check_flag

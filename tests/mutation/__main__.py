@@ -32,7 +32,14 @@ NEARBY_TESTS = {
 DEFAULT_FILES = (
     *("stores/*/*.sql", "stores/redis/scripts/**/*.lua", "rules/*.py"),
     *("admin/**/*.py", "stores/**/*.py"),
-    *("execution/steps/*.py", "execution/attempt.py", "worker/dispatch/*.py", "worker/slots.py"),
+    *(
+        "execution/steps/*.py",
+        "execution/attempt.py",
+        "execution/perform.py",
+        "execution/outcomes.py",
+        "worker/dispatch/*.py",
+        "worker/slots.py",
+    ),
 )
 CAUGHT = ("killed", "hung")
 

@@ -17,7 +17,8 @@ from click.testing import CliRunner
 from rota import ConfigError, JobFailed, NotSupported, Rota, State, current_job
 from rota._utils.clock import SECOND, machine_now
 from rota.cli.group import rota
-from rota.execution.attempt import Attempt, aperform, perform
+from rota.execution.attempt import Attempt
+from rota.execution.perform import aperform, perform
 from rota.model import Cancelled, Claimed
 from rota.stores.sql.store import SqlStore
 from rota.testing import Clock, assert_enqueued, assert_not_enqueued

@@ -11,7 +11,9 @@ import pytest
 import rota
 from rota import Rota
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, Attempt, Phase, Reservation, not_started
+from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, Attempt, Phase
+from rota.execution.outcomes import not_started
+from rota.execution.rates import Reservation
 from rota.model import Claimed
 from rota.rules.outcomes import Interrupted, Stopped
 
@@ -24,14 +26,14 @@ def attempt() -> Attempt:
 
 def test_a_stop_request_keeps_it_from_running(attempt: Attempt) -> None:
     attempt.request_stop(SHUTDOWN)
-    assert attempt.begin() is not None
+    assert not attempt.begin()
     assert attempt.phase is Phase.CLAIMED
 
 
 def test_a_recorded_start_outlasts_a_call_that_did_not_happen(attempt: Attempt) -> None:
     attempt.send_start()
     attempt.settle_start(recorded=True)
-    assert attempt.begin() is None
+    assert attempt.begin()
     assert (attempt.phase, attempt.start_sent) == (Phase.RUNNING, True)
     attempt.did_not_run()
     assert attempt.phase is Phase.START_RECORDED
@@ -66,9 +68,9 @@ def test_no_other_module_assigns_its_fields() -> None:
     package = Path(rota.__file__).parent
     paths = [path for name in ("worker", "execution", "tasks", "django") for path in (package / name).rglob("*.py")]
     assigning = {
-        path.relative_to(package).as_posix()
+        (path.relative_to(package).as_posix(), node.attr)
         for path in paths
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value).endswith("attempt")
     }
-    assert assigning == {"execution/attempt.py"}
+    assert assigning == {("execution/attempt.py", "waiting_since"), ("execution/perform.py", "flow")}

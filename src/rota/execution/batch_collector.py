@@ -10,8 +10,10 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.codec import failure_of
 from rota.codec.pending import PENDING_PREFIX
-from rota.execution.attempt import Attempt, BatchCall, conclude
+from rota.execution.attempt import Attempt
+from rota.execution.batch_call import BatchCall
 from rota.execution.inputs import filled_arguments
+from rota.execution.outcomes import conclude
 from rota.model import Cancelled, Claimed, Outcome
 from rota.model.batches import ItemClaim, group_in
 from rota.model.jobs import EXPIRED

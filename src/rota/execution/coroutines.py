@@ -10,7 +10,9 @@ from functools import partial
 from rota._utils.clock import SECOND
 from rota._utils.contexts import inherited
 from rota._utils.loops import running_loop
-from rota.execution.attempt import TIMED_OUT, Attempt, aperform, conclude, not_started
+from rota.execution.attempt import TIMED_OUT, Attempt
+from rota.execution.outcomes import conclude, not_started
+from rota.execution.perform import aperform
 from rota.model import Outcome
 from rota.tasks.environment import current, waiting_loops
 

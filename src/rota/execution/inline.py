@@ -17,7 +17,7 @@ from rota._utils.contexts import copy_without
 from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution import starts
-from rota.execution.attempt import Attempt, fail_before_start, perform
+from rota.execution.attempt import Attempt
 from rota.execution.batch_collector import Collector
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
@@ -27,6 +27,8 @@ from rota.execution.isolation.child import Child
 from rota.execution.limit_changes import PermitBackfill, requeue_held
 from rota.execution.logs.capture import capturing_prints
 from rota.execution.logs.saver import LogSaver, save_call, uses_logs
+from rota.execution.outcomes import fail_before_start
+from rota.execution.perform import perform
 from rota.execution.rescuer import Rescuer
 from rota.execution.versions import task_versions
 from rota.model import (

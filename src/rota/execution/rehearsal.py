@@ -7,8 +7,9 @@ from typing import Any, NoReturn
 
 from rota._utils.write_guard import refusal
 from rota.errors import StoreError
-from rota.execution.attempt import TIMED_OUT, Attempt, perform
+from rota.execution.attempt import TIMED_OUT, Attempt
 from rota.execution.coroutines import perform_on_loop
+from rota.execution.perform import perform
 from rota.execution.steps.rehearsal import RehearsedSteps
 from rota.model import Again, Claimed, Failed, Outcome
 from rota.model.control import Abandon, Retry, Suspend
@@ -28,7 +29,7 @@ class RehearsedAttempt(Attempt):
         super().__init__(job, _with_hooks(task, filter(_is_required, hooks)), _WORKER)
         self._omitted = next((hook for hook in hooks if not _is_required(hook) and hook.location[0] != "rota.tracing"), None)
         self._refused: str | None = None
-        self._steps = self._rehearsed = RehearsedSteps(self, saved)
+        self.step_run = self._rehearsed = RehearsedSteps(self, saved)
 
     @property
     def has_begun(self) -> bool:

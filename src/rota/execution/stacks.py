@@ -64,7 +64,7 @@ def stack_of(job: str, flow: object) -> str | None:
     if isinstance(flow, threading.Thread):
         frames = threads.get(flow.ident or 0, [])
         # The thread may belong to the application, as in `drain`.
-        entry = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.attempt"]
+        entry = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
         return format_stack(frames[entry[-1] :]) if entry else None
     if not (frames := list(_awaiting(flow))):
         return None

@@ -10,7 +10,8 @@ from collections.abc import Callable, Mapping, Sequence
 from rota._utils.clock import monotonic
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
-from rota.execution.attempt import LOST, MISSED, Attempt, BatchCall, begin_waiting
+from rota.execution.attempt import LOST, MISSED, Attempt, begin_waiting
+from rota.execution.batch_call import BatchCall
 from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Succeeded
 from rota.rules.batches import LEFT_OUT
 from rota.rules.pacing import RecordWaits
@@ -180,7 +181,7 @@ class Slots:
                 self._absorbed.add(attempt)
             return True
 
-    def attach(self, call: BatchCall, rejected: Sequence[tuple[Attempt, Outcome]]) -> None:
+    def attach(self, call: BatchCall[Attempt], rejected: Sequence[tuple[Attempt, Outcome]]) -> None:
         """Let an attempt lead this call, unless it has ended. `rejected` are claimed items that end now."""
         with self._lock:
             self._outcomes += rejected

@@ -9,7 +9,8 @@ from decimal import Decimal
 import pytest
 
 from rota import StoreUnavailable, WaitTimeout, current_job
-from rota.execution.attempt import SHUTDOWN, Attempt, classify_error
+from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.outcomes import classify_error
 from rota.execution.steps.run import Run
 from rota.model.control import Suspend
 from rota.model.workflows import Appended

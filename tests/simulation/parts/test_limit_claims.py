@@ -6,7 +6,8 @@ import pytest
 
 from rota import Limit
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import MISSED, SHUTDOWN, Attempt, Reservation
+from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
+from rota.execution.rates import Reservation
 from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Reserved
 from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limit_claims import LimitClaims

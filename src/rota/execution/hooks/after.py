@@ -11,6 +11,7 @@ from rota._utils.contexts import own_copies
 from rota.codec.failures import reporting
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
+from rota.execution.attempt_error import NO_ERROR
 from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
 from rota.execution.logs.saver import save_late_warning
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
@@ -63,7 +64,12 @@ class AfterHooks:
             case Failed(failure) | Again(failure):
                 wait = outcome.wait if isinstance(outcome, Again) else None
                 failed = FailedAttempt(
-                    failure.type, failure.message, failure.trace, wait is None, wait=wait, error=attempt.exception_for(failure)
+                    failure.type,
+                    failure.message,
+                    failure.trace,
+                    wait is None,
+                    wait=wait,
+                    error=(attempt.error or NO_ERROR).exception_for(failure),
                 )
                 self._call(self._hooks.of(When.FAILURE, job.task), job, failed, attempt.job.context)
             case Snoozed() | Released() | Cancelled():

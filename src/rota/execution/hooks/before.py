@@ -9,10 +9,12 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from contextvars import Context, copy_context
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from rota._utils.loops import call_outside_loop
 from rota.codec import failure_of
+from rota.execution.attempt import Attempt
+from rota.execution.closing import commits_steps_at, fail_in_closing
 from rota.tasks.current_job import CurrentJob, attempt_of
 from rota.tasks.environment import current
 from rota.tasks.hooks import Hook, When
@@ -28,14 +30,6 @@ CallResult = tuple[Any, BaseException | None]
 RunCoroutine = Callable[[Coroutine[Any, Any, Any]], Awaitable[Any]]
 """Runs a hook's coroutine to completion."""
 _MISSING: Any = object()
-
-
-class HookedAttempt(Protocol):
-    """What hooks need of `rota.execution.attempt.Attempt`, which documents it."""
-
-    def warn(self, message: str, trace: str = "") -> None: ...
-    def commits_steps_at(self, error: BaseException) -> bool: ...
-    def fail_in_closing(self, error: BaseException) -> None: ...
 
 
 def call_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callable[[], Any]) -> Any:
@@ -88,8 +82,8 @@ def handle_hook_error(
         )
 
 
-def _attempt(job: CurrentJob) -> HookedAttempt:
-    return cast(HookedAttempt, attempt_of(job))
+def _attempt(job: CurrentJob) -> Attempt:
+    return cast(Attempt, attempt_of(job))
 
 
 class HookLoop:
@@ -205,7 +199,7 @@ class _Around:
 
         Returns the error of a context that fails after the task has returned, as a commit may.
         """
-        if error is not None and self.hook.context is not None and _attempt(self._job).commits_steps_at(error):
+        if error is not None and self.hook.context is not None and commits_steps_at(_attempt(self._job), error):
             error = None
         try:
             if await self._advance(error):
@@ -215,7 +209,7 @@ class _Around:
                 self._log_misuse(f"swallowed the task's {type(error).__name__}, which still counts: re-raise it")
         except BaseException as raised:  # noqa: BLE001  # logged or re-raised
             if error is None and self.hook.context is not None:
-                _attempt(self._job).fail_in_closing(raised)
+                fail_in_closing(_attempt(self._job), raised)
                 return raised
             if error is None or not _is_same_error(raised, error):
                 handle_hook_error(self.hook, self._job, raised)

@@ -25,11 +25,12 @@ from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
-from rota.execution.attempt import Attempt, classify_error, conclude, not_started, timed_out
+from rota.execution.attempt import Attempt
 from rota.execution.isolation.main import MAY_END, STOP, JobRequest, Setting, serve
 from rota.execution.isolation.process_tree import kill_tree
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
+from rota.execution.outcomes import classify_error, conclude, not_started, refusal_to_begin, timed_out
 from rota.model import Cause, Failed, Outcome, Released, Succeeded
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised
@@ -112,8 +113,8 @@ class Child:
         `on_start` is called when the task function starts, so process startup and imports do not count as the job's time. They
         are limited to `START_TIMEOUT` or the task's timeout, whichever is longer, and a stop request ends them at once.
         """
-        if (refusal := attempt.settle_version() or attempt.begin()) is not None:
-            return refusal
+        if (refusal := attempt.settle_version()) is not None or not attempt.begin():
+            return refusal or refusal_to_begin(attempt)
         start_deadline = monotonic() + _start_limit(attempt)
         self._signalled, self._refused = None, False
         try:

@@ -8,7 +8,7 @@ import pickle
 import signal
 import threading
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from types import FrameType
 from typing import TYPE_CHECKING, Any
@@ -21,13 +21,15 @@ from rota._utils.loops import caller_loop
 from rota._utils.os_signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
-from rota.execution.attempt import SHUTDOWN, Attempt, BatchCall, perform
+from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.batch_call import BatchCall
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.isolation import task_loader
 from rota.execution.isolation.process_tree import lead_tree
 from rota.execution.isolation.task_loader import TaskSource, load_hooks, load_task
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
+from rota.execution.perform import perform
 from rota.model import Claimed, Link, Succeeded
 from rota.rules.job_logs import LogMode
 from rota.rules.settings import StrictSteps
@@ -79,9 +81,6 @@ class _ForwardingAttempt(Attempt):
     __slots__ = ("_pid", "_pipe", "_send")
 
     progress = _forwarded("progress", None)
-    spent = _forwarded("spent", None)
-    finishing = _forwarded("finishing", False)
-    result = _forwarded("result", None)
     awaited_queue = _forwarded("awaited_queue", None)
 
     def __init__(
@@ -105,6 +104,14 @@ class _ForwardingAttempt(Attempt):
             while self._pipe.recv() != MAY_END:
                 pass
         return True
+
+    def note_spent(self, spent: Mapping[str, int]) -> None:
+        super().note_spent(spent)
+        self._send("spent", self.job.id, spent)
+
+    def note_completion(self, result: str | None) -> None:
+        super().note_completion(result)
+        self._send("completion", self.job.id, result)
 
     def warn(self, message: str, trace: str = "") -> None:
         self._send("warning", self.job.id, (message, trace))

@@ -189,7 +189,7 @@ class _Walk:
             return ()
         frames = self._stack(each)
         # The thread may belong to the application, as in `drain`.
-        entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.attempt"]
+        entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
         return tuple(frames[entries[-1] if entries and each is self._attempt.flow else 0 :])
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:

@@ -44,12 +44,13 @@ class StepAttempt(Protocol):
     worker: str
     interrupted: bool
     stop_noticed: bool
-    finishing: bool
     started: int | None
     ended: int | None
     deadline: float | None
     flow: object
 
+    @property
+    def finishing(self) -> bool: ...
     @property
     def timeout(self) -> Micros | None: ...
     @property

@@ -75,7 +75,7 @@ class Completer:
         """Buffer these outcomes, but return those of attempts that have called `finish_within`."""
         finishing, pending = [], self.pending
         for ended in outcomes:
-            if ended[0].finishing:
+            if ended[0].completion is not None:
                 finishing.append(ended)
             else:
                 pending.setdefault(ended[0].worker, []).append(ended)
@@ -140,7 +140,7 @@ class Completer:
     def completion(self, attempt: Attempt, outcome: Outcome) -> Completion:
         """Return the store record for an attempt's outcome."""
         job = attempt.job
-        if isinstance(outcome, Succeeded) and not attempt.spent:
+        if isinstance(outcome, Succeeded) and (attempt.units is None or not attempt.spent):
             keep = State.SUCCEEDED in attempt.task.kept if attempt.task.retention else self._keeps_successes
             return Completion(job.id, job.claim, outcome, attempt.took, keep, attempt.permits)
         outcome = final_outcome(attempt, outcome)
@@ -151,7 +151,7 @@ class Completer:
         spent = attempt.spent
         if attempt.reservation is not None and not attempt.may_have_run and isinstance(outcome, Released | Cancelled):
             # A later refund could return units that have been replenished and that another job has taken.
-            spent = dict.fromkeys(attempt.reservation.paid(HORIZON), 0) | (spent or {})
+            spent = dict.fromkeys(attempt.reservation.paid(HORIZON), 0) | dict(spent or {})
         return Completion(
             job.id,
             job.claim,
@@ -162,7 +162,7 @@ class Completer:
             cooldown_partitions,
             cooldown_duration,
             limits.charges(job, spent, attempt.paid) if limits is not None and spent else (),
-            slack_of(job, outcome) if attempt.shares_outcome else 0,
+            slack_of(job, outcome) if attempt.error is not None and attempt.error.is_shared else 0,
         )
 
     def write_singly(self, worker: str) -> None:
@@ -216,7 +216,7 @@ class Completer:
                 completion.outcome, Succeeded
             ):  # building an event costs more than the rest of a small job
                 attempt.log_outcome(events.ended(attempt.job, completion), completion.outcome)
-            if not (hooked and self._hooks.ended(attempt, completion)) and attempt.raised is not None:
+            if not (hooked and self._hooks.ended(attempt, completion)) and attempt.error is not None:
                 attempt.free_error()
 
     def _written_before(self, outcomes: list[EndedAttempt], counted: frozenset[str]) -> frozenset[str]:

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Sequence
 from itertools import count
 
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import Attempt, Reservation
+from rota.execution.attempt import Attempt
+from rota.execution.rates import Reservation
 from rota.model import Released, Reserved
 from rota.rules.pacing import ClockOffset, jobs_per_slot, reservation_window, tolerance
 from rota.tasks.limits import LimitRegistry

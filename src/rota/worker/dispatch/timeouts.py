@@ -13,7 +13,8 @@ from collections.abc import Callable
 from msgspec import Struct
 
 from rota._utils.clock import Micros, monotonic
-from rota.execution.attempt import TIMED_OUT, Attempt, conclude, timed_out
+from rota.execution.attempt import TIMED_OUT, Attempt
+from rota.execution.outcomes import conclude, timed_out
 from rota.model import Outcome
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial

@@ -11,7 +11,9 @@ from functools import partial
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.loops import EventLoop, ThreadLoop
-from rota.execution.attempt import SHUTDOWN, Attempt, aperform, failed_to_run
+from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.outcomes import failed_to_run
+from rota.execution.perform import aperform
 from rota.execution.starts import needs_record
 from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.environment import Environment

@@ -20,7 +20,8 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.loops import EventLoop
-from rota.execution.attempt import LOST, SHUTDOWN, Attempt, aperform
+from rota.execution.attempt import LOST, SHUTDOWN, Attempt
+from rota.execution.perform import aperform
 from rota.execution.stacks import gc_paused
 from rota.model import Released
 from rota.tasks.current_job import entered

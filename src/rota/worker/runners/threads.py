@@ -11,8 +11,10 @@ from functools import partial
 from queue import SimpleQueue
 
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import Attempt, failed_to_run, perform
+from rota.execution.attempt import Attempt
 from rota.execution.isolation.pool import ChildPool
+from rota.execution.outcomes import failed_to_run
+from rota.execution.perform import perform
 from rota.execution.starts import needs_record
 from rota.model import Outcome, Released
 from rota.worker import primitives

@@ -1,0 +1,31 @@
+"""`BatchCall`: the state of one call of a batch task."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Generic, TypeVar
+
+from rota.model import (
+    Outcome,
+)
+
+A = TypeVar("A")
+"""`Attempt`."""
+
+
+class BatchCall(Generic[A]):
+    """The items of one call of a batch task. `first` has the slot, the permits and the clock, and stands for the call."""
+
+    def __init__(self, first: A, others: Sequence[A] = ()) -> None:
+        self.first = first
+        self.others = list(others)
+        self.outcomes: dict[str, Outcome] = {}
+        """By job id, the outcomes that other items have of their own. The rest share that of the call."""
+        self.costs: Counter[str] = Counter()
+        """What all items cost together, by limit name."""
+        self.passed: list[A] = []
+        """The items in the function's list, in the order in which they were enqueued."""
+        self.values: list[object] = []
+        self.argument: list[object] = []
+        """The function's copy of `values`, which it may change."""

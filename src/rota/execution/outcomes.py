@@ -1,0 +1,151 @@
+"""Turns the way in which an attempt has ended into its outcome."""
+
+from __future__ import annotations
+
+import logging
+import random
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND
+from rota.codec import failure_of
+from rota.errors import StoreUnavailable
+from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
+from rota.execution.steps import Steps
+from rota.model import (
+    Cancelled,
+    Failed,
+    Outcome,
+)
+from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control
+from rota.model.jobs import EXPIRED
+from rota.rules.batches import item_failure, split
+from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
+
+log = logging.getLogger("rota")
+
+
+def conclude(attempt: Attempt, end: End) -> Outcome:
+    """Apply the task's retry policy to the end of an attempt, or of the call that it leads, and return the outcome."""
+    outcome = outcome_of(attempt, end, random.random())  # noqa: S311  # for jitter, not for secrets
+    if attempt.others and isinstance(end, Raised) and not isinstance(end.error, JobControl):
+        return split(attempt.job, outcome, end.failure)
+    return outcome
+
+
+def classify_error(attempt: Attempt, error: BaseException) -> End:
+    """Classify a task's exception: the task's own failure, or the result of a stop request.
+
+    A stop request excuses the exception only if the task was interrupted or had seen `should_stop`.
+    """
+    reason = attempt.stop if attempt.interrupted or attempt.stop_noticed else None
+    if reason == TIMED_OUT:
+        return timed_out(attempt)
+    if (steps := attempt.step_run) is not None:
+        error = steps.last_halt() or error
+        if attempt.task.at_most_once and _is_outage(control := find_job_control(error)):
+            return Interrupted(str(control))  # the task did not ask to run again
+        if isinstance(error, Halt):
+            if error.error is None:
+                return _stopped(attempt.stop or LOST)
+            error = error.error
+        elif reason is None and (end := _after_saved_error(attempt, steps, error)) is not None:
+            return end
+    if (control := find_job_control(error)) is not None:
+        return Raised(control, failure_of(control))
+    if reason is None:
+        return Raised(error, failure_of(error))
+    return _stopped(reason)
+
+
+def not_started(attempt: Attempt) -> End:
+    """Return the end of an attempt that was asked to stop before its task function started."""
+    return _stopped(attempt.stop or SHUTDOWN, started=False)
+
+
+def timed_out(attempt: Attempt) -> Raised:
+    """Return the end of an attempt that exceeded its timeout."""
+    limit = (attempt.timeout or 0) / SECOND
+    error = TimeoutError(f"timed out after {limit:g} s")
+    failure = failure_of(error)
+    if attempt.stack is not None:
+        stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1]
+        failure = replace(failure, trace=f"Traceback (most recent call last):\n{stack}\n{failure.trace}")
+    return Raised(error, failure)
+
+
+def failed_to_run(attempt: Attempt, error: Exception) -> Outcome:
+    """Return a failure for an internal error while running the task or determining its outcome."""
+    with suppress(Exception):  # logging itself may be what failed
+        log.exception("%s (job %s) could not be run to completion", attempt.task.name, attempt.job.id)
+    return conclude(attempt, Raised(error, failure_of(error)))
+
+
+def fail_before_start(attempt: Attempt, error: Exception) -> Outcome:
+    """Return a failure for a claimed job that cannot start because of its own error. It uses an attempt."""
+    return conclude(attempt, Raised(error, failure_of(error)))
+
+
+def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
+    """Like `conclude`, for one item alone."""
+    attempt.stop_clock()
+    if attempt.task.batching is not None and isinstance(end, Raised):
+        failure = item_failure(end.error, end.failure)
+        end = end if failure == end.failure else replace(end, failure=failure)
+    if isinstance(end, Raised):
+        attempt.keep_error(end)
+    try:
+        if attempt.step_run is not None:
+            attempt.step_run.close()
+        return decide(end, attempt.job, attempt.task.policy, jitter, attempt.task.limits)
+    except BaseException as error:  # a user's retry function may even raise SystemExit
+        log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
+        return Failed(failure_of(error))
+
+
+def _after_saved_error(attempt: Attempt, steps: Steps, error: BaseException) -> Raised | None:
+    """Return the end of a run that has not got past the saved error of a step, with the way out."""
+    control = find_job_control(error)
+    cause: BaseException | None = control
+    advice: str | None
+    if final := steps.errors.why_final(error):
+        advice, cause = final, error
+    elif isinstance(control, Suspend | Abandon) or (advice := steps.errors.why_stuck()) is None:
+        return None
+    elif isinstance(control, Snooze):
+        if (in_handler := steps.errors.why_stuck(error)) is None:
+            log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
+            return None
+        advice, cause = in_handler, Retry(control.wait / SECOND, str(control))  # every replay gets here, so it uses attempts
+    failure = failure_of(error if final else control or error)
+    return Raised(cause or error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
+
+
+def _is_outage(control: BaseException | None) -> bool:
+    """Return whether this suspends the job because the store is unavailable."""
+    return isinstance(control, Suspend) and isinstance(control.__cause__, StoreUnavailable)
+
+
+def _stopped(reason: str, *, started: bool = True) -> End:
+    match reason:
+        case "cancelled":
+            return Stopped()
+        case "lost":
+            return Interrupted("the lease was lost", started)
+        case "missed":
+            return Interrupted(MISSED_REASON, started)
+        case "diverged":
+            return Interrupted(DIVERGED_REASON, started)
+        case _:
+            return Interrupted("the worker was shut down", started)
+
+
+def refusal_to_begin(attempt: Attempt) -> Outcome:
+    """Return the outcome of an attempt for which `begin` has returned false."""
+    if not attempt.may_have_run:
+        return conclude(attempt, not_started(attempt))
+    if attempt.start_error is not None and not attempt.has_expired:
+        return fail_before_start(attempt, attempt.start_error)
+    attempt.stop_clock()
+    return Cancelled(EXPIRED)

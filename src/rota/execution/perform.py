@@ -1,0 +1,235 @@
+"""Calls the task function of an attempt, inside its hooks and resources. Used by workers and by `run_one`."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import Context, copy_context
+from functools import partial
+from typing import Any
+
+from rota._utils.contexts import mutable, own_copies
+from rota._utils.memory import clear_frames
+from rota._utils.threads import current_flow, in_new_thread, run_to_end
+from rota.codec.pending import PENDING_PREFIX
+from rota.errors import LeaseLost
+from rota.execution.attempt import Attempt
+from rota.execution.awaitables import check_awaited
+from rota.execution.batch_call import BatchCall
+from rota.execution.batch_items import arguments_of, check_results, settle_results
+from rota.execution.closing import close_resources
+from rota.execution.hooks.before import acall_wrapped, call_wrapped
+from rota.execution.inputs import filled_arguments
+from rota.execution.outcomes import classify_error, conclude, refusal_to_begin
+from rota.execution.success import success_with
+from rota.model import (
+    SUCCEEDED,
+    Outcome,
+    Snoozed,
+)
+from rota.model.control import is_continue, is_wait
+from rota.model.workflows import Continuation
+from rota.rules.outcomes import Raised
+from rota.tasks.current_job import CurrentJob, enter
+from rota.tasks.hooks import Hook
+
+
+def perform(attempt: Attempt, context: Context | None = None) -> Outcome:
+    """Run a synchronous task function in a copy of this or the current context. Never raises, whatever the task does."""
+    return (copy_context() if context is None else context.copy()).run(_perform, attempt)
+
+
+async def aperform(attempt: Attempt) -> Outcome:
+    """Like `perform`, for a coroutine function. It runs in the caller's context, which must be its own."""
+    task, text = attempt.task, attempt.job.args
+    try:
+        refusal = await in_new_thread(attempt.settle_version) if attempt.needs_version else attempt.settle_version()
+        if refusal is not None or not attempt.begin():
+            return refusal or refusal_to_begin(attempt)
+        if text.startswith(PENDING_PREFIX):
+            text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
+        batch = None if task.batching is None else _batch_of(attempt)
+        copies = own_copies() if mutable.get() else None
+        try:
+            value = await _call(attempt, text, batch, _awrapped)
+            if attempt.resource_scope is not None:
+                _raise_if(await _closed(attempt, value))
+        except BaseException as error:
+            if isinstance(error, GeneratorExit) or not await _continues(attempt, error, blocking=False):
+                raise
+            value = None
+        finally:
+            if copies is not None:
+                copies.__exit__(*sys.exc_info())
+        continuation = await attempt.steps().finish(None, blocking=False) if attempt.may_have_steps else None
+        return _returned(attempt, value, batch, continuation)
+    except BaseException as error:  # noqa: BLE001  # nor must its cancellation
+        return _failed(attempt, error)
+
+
+def _perform(attempt: Attempt) -> Outcome:
+    task, text = attempt.task, attempt.job.args
+    try:
+        if (task.version > 1 or attempt.job.version) and (refusal := attempt.settle_version()) is not None:
+            return refusal
+        if not attempt.begin():
+            return refusal_to_begin(attempt)
+        if text.startswith(PENDING_PREFIX):
+            text = filled_arguments(task.client, attempt.job)
+        batch = None if task.batching is None else _batch_of(attempt)
+        copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
+        try:
+            value = _call(attempt, text, batch, _wrapped)
+            if attempt.resource_scope is not None:
+                _raise_if(run_to_end(_closed(attempt, value)))
+        except BaseException as error:
+            if not run_to_end(_continues(attempt, error, blocking=True)):
+                raise
+            value = None
+        finally:
+            if copies is not None:
+                copies.__exit__(*sys.exc_info())
+        continuation = run_to_end(attempt.steps().finish(None, blocking=True)) if attempt.may_have_steps else None
+        return _returned(attempt, value, batch, continuation)
+    except BaseException as error:  # noqa: BLE001  # a task's SystemExit must not stop the worker
+        return _failed(attempt, error)
+
+
+def _batch_of(attempt: Attempt) -> BatchCall[Attempt]:
+    return attempt.batch or attempt.run_alone()
+
+
+def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hooks: Callable[..., object]) -> Any:
+    """Make the attempt's job the current one, and call its task function with the arguments in `text`."""
+    task, claimed = attempt.task, attempt.job
+    args, kwargs = task.signature.decode_to_run(text)
+    if batch is not None:
+        args, kwargs = (arguments_of(batch, *kwargs.values()),), {}
+    enter(job := CurrentJob(claimed, attempt))
+    attempt.flow = current_flow()
+    if claimed.context is not None:
+        task.client.restore_context(claimed.context)
+    if task.hooks.has_before:
+        return in_hooks(attempt, job, args, kwargs)
+    return (task.entry_point or task.function)(*args, **kwargs)
+
+
+async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
+    """Close the resources of a task that raised. Return whether it did so to continue as new, and if not, end its steps."""
+    failure = await close_resources(attempt, error)
+    if attempt.step_run is not None and attempt.flow is not None:
+        if failure is None and is_continue(error):
+            return True
+        await attempt.step_run.finish(failure or error, blocking=blocking)
+    _raise_if(failure)
+    return False
+
+
+async def _closed(attempt: Attempt, value: object) -> BaseException | None:
+    """Close the resources of a task that returned, and return an error that this raises."""
+    if attempt.resources().opened:
+        _check_returned(attempt, value)
+    return await close_resources(attempt, None)
+
+
+def _raise_if(error: BaseException | None) -> None:
+    if error is not None:
+        raise error
+
+
+def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None, continuation: Continuation | None) -> Outcome:
+    """Return the outcome of a task that returned. A result that cannot be stored is logged and dropped; the job succeeds."""
+    if value is not None or attempt.step_run is not None:
+        _check_returned(attempt, value)
+    outcome: Outcome = SUCCEEDED
+    if continuation is not None:
+        outcome = Snoozed(0, reason="continues as new", continuation=continuation)
+    elif batch is not None:
+        check_results(batch, value)  # an attempt that was abandoned has lost its call, and has not checked
+        outcome = settle_results(batch, value)
+    elif attempt.task.keep_result:
+        # After `finish_within`, the return value matters only on a rollback.
+        outcome = success_with(attempt.task, attempt.job, value, log_failure=not attempt.finishing)
+    attempt.stop_clock()
+    return outcome
+
+
+def _failed(attempt: Attempt, error: BaseException) -> Outcome:
+    """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
+    end = classify_error(attempt, error)
+    outcome = conclude(attempt, end)
+    if isinstance(end, Raised) and attempt.raised is end and end.error.__traceback__ is not None:
+        attempt.keep_frames(error)
+    else:
+        clear_frames(error)
+    return outcome
+
+
+def _check_returned(attempt: Attempt, value: object) -> None:
+    """Raise if the task function returned without doing all its work."""
+    if value is not None:
+        check_awaited(attempt.task, value)
+    if attempt.step_run is not None:
+        attempt.check_not_halted()
+    if (call := attempt.batch) is not None:
+        check_results(call, value)
+
+
+def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+    """Run the task function inside its hooks. They also see the errors of its resources, and that for a returned awaitable."""
+
+    def call() -> object:
+        _before_function(attempt)
+        try:
+            value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+            _check_returned(attempt, value)
+        except BaseException as error:
+            _raise_if(run_to_end(close_resources(attempt, error, last=False)))
+            if is_continue(error):  # a hook's transaction must commit
+                return None
+            raise
+        _raise_if(run_to_end(close_resources(attempt, None, last=False)))
+        return value
+
+    with _in_hooks(attempt) as hooks:
+        return call_wrapped(hooks, job, call)
+
+
+async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+    async def call() -> object:
+        _before_function(attempt)
+        try:
+            value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+            _check_returned(attempt, value)
+        except BaseException as error:
+            _raise_if(await close_resources(attempt, error, last=False))
+            if is_continue(error):  # a hook's transaction must commit
+                return None
+            raise
+        _raise_if(await close_resources(attempt, None, last=False))
+        return value
+
+    with _in_hooks(attempt) as hooks:
+        return await acall_wrapped(hooks, job, call)
+
+
+@contextmanager
+def _in_hooks(attempt: Attempt) -> Iterator[list[Hook]]:
+    attempt.note_hooks()
+    try:
+        yield attempt.task.hooks.before_hooks(attempt.task.name)
+    except BaseException as error:
+        if attempt.step_run is not None and not is_wait(error):
+            attempt.step_run.enclosing.rolled_back(contexts=True)
+        raise
+
+
+def _before_function(attempt: Attempt) -> None:
+    """Raise `LeaseLost` if the attempt ended or was asked to stop while its hooks ran, so the task does not start."""
+    if attempt.ended is not None or attempt.stop is not None:
+        attempt.notice_stop()
+        attempt.did_not_run()
+        raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
+    if (scope := attempt.resource_scope) is not None:
+        scope.kept = frozenset(scope.opened)
