@@ -348,7 +348,7 @@ def test_the_items_of_a_call_that_misses_its_start_are_released_for_that_reason(
 
     embed = memory.batch(size=3, wait=0, name="embed", rate=Limit("1000/s", burst=100, cost=cost))
     jobs = many(embed(lambda numbers: calls.extend(numbers)), range(3))
-    with caplog.at_level("INFO", "rota"), working(memory):
+    with caplog.at_level("INFO", "rota"), working(memory, concurrency=1):  # with more slots, each item may lead a call
         assert [(job.wait(PATIENCE).status, job.attempt) for job in jobs] == [("succeeded", 1)] * 3
     assert sorted(calls) == [0, 1, 2]
     assert "released embed: it missed its start time under a rate limit" in caplog.text
