@@ -88,6 +88,17 @@ def test_queues_with_few_slots_neither_slow_a_backlog_nor_wait_for_it(kind: str,
     World("plain", 0, (kind,)).check(scenario)
 
 
+def test_an_empty_queue_with_one_slot_does_not_shrink_the_claims_from_a_distant_store() -> None:
+    def scenario(world: World) -> None:
+        world.set_weather(FAR)
+        mails = fill(world, "mail", 300, 0.04)
+        world.start_worker({None: 8, "default": 1}).ahead = 1
+        world.settle()
+        assert starts(world, mails)[-1] - starts(world, mails)[100] < 1.3 * 200 * 0.04 / 8
+
+    World("plain", 0).check(scenario)
+
+
 def test_the_other_queues_keep_their_weights() -> None:
     def scenario(world: World) -> None:
         mails = fill(world, "mail", 150, 0.004)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack
 from typing import Any
 
 import pytest
@@ -47,6 +49,21 @@ def test_a_full_queue_is_left_to_other_workers(app: Rota, gate: threading.Event,
             assert {job.wait(PATIENCE).attempt for job in videos} == {1}
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
+def test_workers_with_a_full_queue_are_not_the_only_ones_woken(app: Rota) -> None:
+    """Postgres wakes a random worker, and puts the three newest on standby."""
+    short = app.task(lambda: None, name="short", queue="video")
+    with working(app, poll=10 * PATIENCE), ExitStack() as stack:
+        eventually(app.workers)
+        for _ in range(3):
+            stack.enter_context(working(app, concurrency={"video": 1}, poll=10 * PATIENCE))._slots.withhold(["video"])
+        eventually(lambda: sum(worker.asleep for worker in app.workers()) == 4)
+        time.sleep(1.5)  # past the polls of a worker that has just gone idle
+        for _ in range(6):
+            assert short.enqueue().wait(PATIENCE / 2).status is State.SUCCEEDED
+
+
 @pytest.mark.all_stores
 def test_a_queue_with_one_slot_is_worked_off_without_polls(app: Rota) -> None:
     slot = threading.Lock()
@@ -75,6 +92,7 @@ def test_a_worker_warns_when_a_queues_slots_wait_for_that_queue(
         eventually(lambda: "is waiting for other jobs" in caplog.text)
         awaited.cancel()
     assert "every slot of the queue video is waiting" in caplog.text
+    assert "queue pdf" not in caplog.text
 
 
 @pytest.mark.parametrize(

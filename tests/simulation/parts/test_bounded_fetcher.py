@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from msgspec.structs import replace
 
-from rota.model import Released
+from rota.model import SUCCEEDED, Released
 from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
 
 
@@ -21,6 +22,20 @@ def test_a_job_that_is_delivered_beyond_a_bound_is_released(parts, slots, bounds
     [(attempt, outcome)] = bounded(worker, **bounds).begin(jobs, worker.id, {})
     assert [each.job for each in worker.started] == jobs[:2]
     assert (attempt.job, type(outcome), outcome.keeps_position) == (jobs[2], Released, True)
+
+
+def test_a_queue_that_was_left_out_is_claimed_from_once_it_has_a_slot(parts):
+    worker = parts(slots=4)
+    worker.registration.row = replace(worker.registration.row, queues=None)
+    fetcher = bounded(worker, queue_slots={"default": 1})
+    worker.slots.add(running := fetcher.attempts([worker.claim()[0].job], worker.id, {}))
+    for _ in range(2):  # it claims once more after it has gone idle
+        request = fetcher.claim_request(worker.id, False)
+        fetcher.observe_claim(request, [], worker.poller.notifications)
+    assert (request.queues, fetcher.should_claim()) == ((), False)
+    worker.slots.end(running[0], SUCCEEDED)
+    worker.slots.take_outcomes()
+    assert fetcher.should_claim()
 
 
 def test_a_replaced_workers_jobs_keep_the_slots_of_their_queue(parts):
