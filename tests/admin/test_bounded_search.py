@@ -22,6 +22,8 @@ from rota.stores.base import Feature
 from rota.testing.contract.helpers import NOW, claim, finish, ids, join, new, put, queued, row, running, state
 from support.stores import ready_url
 
+pytestmark = pytest.mark.slow
+
 NEW_METHODS = {name for feature in (Feature.FAST_COUNTS, Feature.SCAN, Feature.LIMIT_JOBS) for name in feature.value}
 
 

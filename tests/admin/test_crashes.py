@@ -1,9 +1,13 @@
 """A job that kills its workers is named, and no other."""
 
+import pytest
+
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.admin.stalls import stalled_workers
 from rota.model import Claimed, ClaimRequest, Start, WorkerRow
+
+pytestmark = pytest.mark.slow
 
 
 def start(app: Rota, worker: str) -> list[Claimed]:

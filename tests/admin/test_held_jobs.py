@@ -11,7 +11,7 @@ from rota.rules.health import ProblemKind
 from support.app_helpers import admitted, joined, states
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from rota.stores.shared.history import history_of
 from rota.testing.contract.helpers import claim, join
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 DAY = 86_400
 

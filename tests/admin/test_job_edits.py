@@ -15,7 +15,7 @@ from rota.model import NewJob
 from support.app_helpers import claimed
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_a_job_gets_another_priority_queue_and_time(clocked: Rota, clock: Clock) -> None:

@@ -17,7 +17,7 @@ from rota.worker import Worker
 from support.apps import Clock, clock, clocked
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 __all__ = ["clock", "clocked"]
 

@@ -11,7 +11,7 @@ from rota import ConfigError, Limit, Rota, State
 from support.app_helpers import admitted
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_a_size_that_is_set_counts_at_once_and_until_it_is_cleared(clocked: Rota, clock: Clock) -> None:

@@ -14,6 +14,8 @@ from support.app_helpers import states
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def app(store_url: str) -> Iterator[Rota]:

@@ -12,7 +12,7 @@ from rota.errors import ConfigError
 from rota.tasks.redaction import Redactor
 from support.apps import app, memory
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 __all__ = ["app", "memory"]
 

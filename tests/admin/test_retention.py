@@ -14,7 +14,7 @@ from rota.model import ClaimRequest, Completion, Failed, Failure
 from support.app_helpers import joined
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 DAY = 86_400
 MANY = 20_000

@@ -6,6 +6,8 @@ import pytest
 
 from rota import ConfigError, Cron, Rota
 
+pytestmark = pytest.mark.slow
+
 
 def report(region: str) -> None: ...
 

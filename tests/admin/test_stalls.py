@@ -18,7 +18,7 @@ from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, claim, join, queued
 from rota.testing.contract.limit_helpers import admit_all, job, mail
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 LATER = NOW + 61 * SECOND
 

@@ -9,7 +9,7 @@ from support.app_helpers import joined, states
 from support.apps import Clock
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_a_paused_task_waits_in_every_queue_and_is_no_problem(clocked: Rota, clock: Clock) -> None:

@@ -12,6 +12,8 @@ from rota import ConfigError, JobNotFound, Rota, State
 from rota.admin import count_jobs, search_jobs, where
 from rota.model import Transition
 
+pytestmark = pytest.mark.slow
+
 WRONG = {"int": 5, "huge": 10**5000, "list": [10**5000], "dict": {"id": 1}, "object": object()}
 CALLS: dict[str, Callable[[Any, Any], object]] = {
     "status": lambda app, value: app.jobs(status=value),

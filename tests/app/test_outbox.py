@@ -17,6 +17,8 @@ from support.effects import effects, ready
 from support.stores import fresh_url
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 TESTS = Path(__file__).parents[1]
 GUIDE = TESTS.parent / "docs" / "stores" / "outbox.md"
 
@@ -134,6 +136,7 @@ def test_a_worker_killed_before_it_hands_a_job_on_loses_none(tmp_path: Path, dat
 
 
 @pytest.mark.parametrize("ended", [False, True], ids=["still waits", "has ended"])
+@pytest.mark.cases("sqlite-still|postgres-has")
 def test_a_worker_killed_after_it_handed_a_job_on_queues_none_twice(
     tmp_path: Path, database: str, redis_url: str, ended: bool
 ) -> None:

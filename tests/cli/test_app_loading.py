@@ -12,6 +12,8 @@ from cli.conftest import environment, run
 from rota.cli.loader.errors import AppLoadError, AppNotFound
 from rota.cli.loader.find_app import find_app
 
+pytestmark = pytest.mark.slow
+
 TASKS = """
 from rota import Rota
 app = Rota("memory://")

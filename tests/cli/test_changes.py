@@ -13,6 +13,8 @@ from rota._utils.ids import new_id
 from rota.admin import jobs as admin_jobs
 from rota.model import ClaimRequest, WorkerRow
 
+pytestmark = pytest.mark.slow
+
 NOWHERE = "0198c0de-0000-7000-8000-000000000000"
 
 

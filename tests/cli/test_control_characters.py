@@ -16,6 +16,8 @@ from rota.cli.output.log_format import json_line, text_formatter
 from rota.codec.text import one_line, visible
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 TURNS = "\u202e"
 HIDDEN = ("\u202e", "\u2066", "\u200b", "\u2028", "\ufeff", "\u00ad", "\U000e0041")
 SEEN = ("é", "日本", "\u00a0", "नि\u200d", "👩\u200d🚀", "می\u200cرود")

@@ -21,6 +21,8 @@ from rota.cli.demo.verify import run_checks
 from rota.model import JobRow
 from support.patience import PATIENCE
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 
 def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
     env = environment(TMPDIR=str(tmp_path), PYTHONIOENCODING="ascii:strict")

@@ -13,7 +13,7 @@ import pytest
 from cli.conftest import Call, environment, on_terminal, run
 from rota import Job, Limit, Retry, Rota
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 ROOM = {
     "name", "key", "tasks", "size", "declared", "set", "running", "held", "full", "opens_at", "started_at", "closed_until",

@@ -15,6 +15,8 @@ from cli.conftest import Call, Shop, environment, run
 from rota import Rota, State
 from rota.model import TransferLock
 
+pytestmark = pytest.mark.slow
+
 STATES = ["scheduled", "queued", "held", "running", "succeeded", "failed", "cancelled"]
 
 

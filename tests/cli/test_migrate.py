@@ -16,6 +16,8 @@ from rota.stores.sql import queries
 from support.newer_schema import GO_ON, newer
 from support.postgres_servers import PostgresServer
 
+pytestmark = pytest.mark.slow
+
 KNOWN = queries.migrations("sqlite")
 END = "-- Older processes end.\n\nalter table rota_jobs add column colour text;\n"
 

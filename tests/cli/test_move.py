@@ -20,7 +20,7 @@ from rota.model import WorkerRow
 from support.stores import fresh_url, only_full
 from support.transfers import contents, digest, fill, opened, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 @pytest.fixture
@@ -168,6 +168,7 @@ def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_p
 
 
 @pytest.mark.parametrize("line", ["moved: 1", only_full("moved: 12"), "checked: 12"])
+@pytest.mark.cases("postgres-moved|-redis-checked")
 def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)

@@ -11,6 +11,8 @@ from cli.conftest import command, environment, on_terminal, run
 from rota import Rota
 from rota.cli.output.tables import Column, _cut, _fit, _width
 
+pytestmark = pytest.mark.slow
+
 URL = "sqlite:///jobs.db"
 
 

@@ -12,6 +12,8 @@ from cli.conftest import Call, Shop, environment, on_terminal
 from rota import State
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 QUEUE = {"name", "states", "jobs", "oldest_run_at", "paused", "paused_at", "paused_until", "paused_by"}
 
 

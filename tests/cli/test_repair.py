@@ -17,6 +17,8 @@ from rota import Rota
 from rota.stores.redis import repair
 from support.redis_servers import RedisServer, serving
 
+pytestmark = pytest.mark.slow
+
 MANY = 1_000
 FEW = 5
 """Jobs of a step, so that there are more steps than a worker does at once."""

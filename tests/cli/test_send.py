@@ -12,6 +12,8 @@ import pytest
 from cli.conftest import Call, environment, run
 from rota import Rota
 
+pytestmark = pytest.mark.slow
+
 
 def sent(call: Call, *args: str) -> dict[str, Any]:
     told: dict[str, Any] = call.json("send", *args)

@@ -22,6 +22,8 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 GLANCE = {"at", "store", "window", "took", "rates", "queues", "workers", "limits", "failures"}
 ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 

@@ -18,6 +18,8 @@ from cli.conftest import command, environment, run
 from rota import Rota, State
 from support.patience import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 Enqueue = Callable[..., Any]
 
 

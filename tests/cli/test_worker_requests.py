@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 
 from cli.conftest import Call
 from rota import Rota
 from rota.testing.contract.helpers import worker_row
 from support.workers import eventually, working
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_worker_is_quieted_resumed_and_stopped_and_each_request_is_audited(call: Call, url: str) -> None:

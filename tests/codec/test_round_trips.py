@@ -9,11 +9,14 @@ from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from rota.codec import Signature, clean, encode_untyped, failure_of, show
 from rota.errors import ArgumentsError
+
+pytestmark = pytest.mark.slow
 
 LIMIT = 10_000_000
 

@@ -14,6 +14,8 @@ from dashboard.shop import client_of, elements, post, text
 from rota import Job, Limit, Rota, current_job
 from support.app_helpers import states
 
+pytestmark = pytest.mark.slow
+
 
 def form_of(page: TestResponse) -> dict[str, str]:
     """Return what a browser would submit."""

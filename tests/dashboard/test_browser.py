@@ -26,6 +26,8 @@ from support.patience import PATIENCE
 from support.workers import eventually, working
 from support.workflows import Flow
 
+pytestmark = pytest.mark.slow
+
 SCREENS = {"desktop": {"width": 1280, "height": 800}, "phone": {"width": 320, "height": 640}}
 
 
@@ -62,6 +64,7 @@ def usable(page: Page) -> None:
 
 
 @pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.cases("phone")
 def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -> None:
     page = visits.page(viewport=SCREENS[screen])
     with served(memory, refresh=3_600) as url:
@@ -72,6 +75,7 @@ def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.cases("desktop")
 def test_full_pages_are_accessible(visits: Visits, shop: Shop, screen: str) -> None:
     write_sample_history(shop.app)
     shop.app.pause("reports", by="ada")
@@ -300,6 +304,7 @@ def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, me
 
 
 @pytest.mark.parametrize("screen", SCREENS)
+@pytest.mark.cases("phone")
 def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits, memory: Rota, screen: str) -> None:
     orders, page = Orders(memory), visits.page(viewport=SCREENS[screen])
     orders.broken, job = True, orders.order.enqueue()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from dashboard.test_browser import click, served, usable
@@ -12,6 +13,8 @@ from rota.cli.commands.jobs.bulk import running
 from rota.model import Transition
 from rota.stores.shared.usage import usage_of
 from support.workers import eventually, working
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_worker_leaks(page, memory, monkeypatch):

@@ -15,6 +15,8 @@ from rota import Rota
 from support.apps import Clock
 from support.workers import working
 
+pytestmark = pytest.mark.slow
+
 LEASE = 3_600
 """Longer than the clock's jump, so that the worker stays alive."""
 

@@ -23,7 +23,7 @@ from support.app_helpers import joined, states
 from support.redis_servers import serving
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def flaky(app: Rota, name: str, broken: list[bool], **options: Any) -> Task[..., None, None]:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
 from werkzeug.test import Client, TestResponse
 
 from dashboard.shop import SAME_ORIGIN, Shop, elements, listed, text
+
+pytestmark = pytest.mark.slow
 
 
 def fields(response: TestResponse) -> dict[str, str]:

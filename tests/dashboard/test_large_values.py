@@ -23,6 +23,8 @@ from rota.stores.fallback import extended
 from rota.stores.previews import previews
 from rota.tasks.redaction import Redactor
 
+pytestmark = pytest.mark.slow
+
 SIZE, COUNT = 500_000, 12
 
 

@@ -30,6 +30,8 @@ from rota.dashboard import Access, Dashboard
 from rota.http import Api, Grant
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 
 

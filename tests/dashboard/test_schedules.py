@@ -12,6 +12,8 @@ from rota import Cron, Every, Rota
 from rota.dashboard import Access
 from rota.testing import Clock, drain_through
 
+pytestmark = pytest.mark.slow
+
 NAME = "<img src=x onerror=alert(1)> & 7"
 NEW = {"new": "1", "task": "digest", "name": NAME, "when": "0 8 * * *", "zone": "Asia/Tokyo", "args": '{"user": 7}'}
 KEY = {"task": "digest", "name": NAME}

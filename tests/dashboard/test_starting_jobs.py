@@ -1,9 +1,13 @@
 """A job that was just claimed may still wait for a slot, so the pages give it no run time."""
 
+import pytest
+
 from dashboard.shop import client_of
 from rota import Rota
 from rota.testing import Clock
 from rota.testing.contract.helpers import claim, join
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_job_is_starting_until_it_must_have_started() -> None:

@@ -20,6 +20,8 @@ from support.fault_proxy import FaultProxy
 from support.stores import fresh_url, only_full
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 OWN = {"Sec-Fetch-Site": "same-origin"}
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
 from msgspec.structs import replace
 from werkzeug.test import Client
 
 from dashboard.shop import Shop, post, text
 from rota.testing.contract.helpers import worker_row
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_request_is_stored_shown_and_audited_and_an_older_worker_is_named(shop: Shop, client: Client) -> None:

@@ -11,6 +11,8 @@ from dashboard.shop import client_of
 from rota import Abandon, Rota, current_job
 from rota.admin import search
 
+pytestmark = pytest.mark.slow
+
 
 def rows(app: Rota, query: str = "") -> dict[str, str]:
     page = client_of(app).get(f"/workflows?{query}").text

@@ -11,6 +11,8 @@ from dashboard.shop import client_of, elements, post, submit, text
 from rota import Rota, current_job, outputs
 from support.workflows import Flow
 
+pytestmark = pytest.mark.slow
+
 
 def nodes(response: TestResponse) -> list[str]:
     """Return the second line of each node, from the top."""

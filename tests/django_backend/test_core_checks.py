@@ -10,6 +10,8 @@ import pytest
 
 from django_backend.core_project import Project, database_of
 
+pytestmark = pytest.mark.slow
+
 
 def test_checks_name_each_mistake(tmp_path: Path) -> None:
     options = {

@@ -8,6 +8,8 @@ import pytest
 
 from django_backend.user_project import WITH_ADMIN, backend, python, sqlite
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("interface", ["wsgi", pytest.param("asgi", marks=pytest.mark.slow)])
 def test_permissions_control_viewing_and_retrying_a_failed_task(interface: str, tmp_path: Path) -> None:

@@ -14,6 +14,8 @@ import pytest
 from django_backend.user_project import PROJECT, backend, python, sqlite
 from rota import Rota
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 slow = pytest.mark.slow
 TEST = ("-m", "django", "test", "--noinput")
 SPAWN = """

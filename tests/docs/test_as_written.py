@@ -22,6 +22,8 @@ from support.redis_servers import serving
 from support.redis_versions import FETCHING
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
 

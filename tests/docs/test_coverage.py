@@ -21,6 +21,8 @@ from rota.stores.sqlite import open_sqlite
 from rota.worker import Worker
 from rota.worker.embedded.worker import EmbeddedWorker
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "CHANGELOG.md", *sorted(DOCS.rglob("*.md"))]

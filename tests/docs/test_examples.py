@@ -19,6 +19,8 @@ from rota import Rota
 from rota.worker import Worker
 from support.stores import fresh_url
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 REDIS = "redis://localhost:6379/0"
 """What the pages call a server; here it is one of the tests'."""

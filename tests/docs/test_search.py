@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Page
 
-pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]  # it builds the site
+pytestmark = [pytest.mark.slow, pytest.mark.full, pytest.mark.timeout(600)]  # it builds the site
 
 FIRST_RESULT = {
     "heartbeat": "workers/workers",

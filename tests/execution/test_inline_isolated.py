@@ -15,6 +15,8 @@ from support import isolated_tasks as isolated
 from support import never_imported, slowly_imported
 from support.app_helpers import NOT_AWAITED
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def apart() -> Iterator[Rota]:

@@ -9,8 +9,11 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import httpx
+import pytest
 
 from rota import Rota
+
+pytestmark = pytest.mark.slow
 
 DRAFT = "Our autumn tea is back, and this year it comes in a tin that you can refill at the counter."
 

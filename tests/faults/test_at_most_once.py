@@ -17,6 +17,8 @@ from support.execution_log import lines, starts
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def worker(fleet: Fleet, url: str = "", **options: Any) -> Program:
     return fleet.program("support.at_most_once_tasks", json.dumps({"lease": 1.5, "poll": 0.2} | options), url=url)

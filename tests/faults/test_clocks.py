@@ -13,7 +13,7 @@ from support.execution_log import starts
 from support.patience import PATIENCE
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)

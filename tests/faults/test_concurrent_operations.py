@@ -23,7 +23,7 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 MANY, WORKERS, ROUNDS = 10_000, 8, 10
 CHANGED, *OTHERS = QUEUES = [f"q{number}" for number in range(5)]

@@ -28,6 +28,8 @@ from support.redis_servers import Sentinel, serving
 from support.stores import only_full, ready_url
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 TIMEOUT = 1.0
 WITHIN = 15.0
 """Far more than `TIMEOUT`, and less than its default."""
@@ -375,6 +377,7 @@ def test_jobs_are_asked_to_stop_while_the_dispatcher_is_blocked(app: Rota, proxy
 
 @pytest.mark.parametrize("moment", ["starting", "working", "second signal"])
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
+@pytest.mark.cases("postgres-working|redis-s")
 def test_sigterm_ends_a_worker_on_a_silent_network(app: Rota, fleet: Fleet, proxy: FaultProxy, moment: str) -> None:
     fleet.url = proxy.url
     if moment == "starting":

@@ -18,7 +18,7 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 WORKERS, SLOTS = 4, 20
 EACH = 5

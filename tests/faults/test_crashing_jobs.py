@@ -6,6 +6,8 @@ from fleet import Fleet
 from rota import Rota, State
 from rota.model import Filter
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.all_stores
 @pytest.mark.timeout(300)

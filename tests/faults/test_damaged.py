@@ -20,7 +20,7 @@ from support.patience import PATIENCE
 from support.workers import eventually, working
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-pytestmark = SQL
+pytestmark = [pytest.mark.slow, SQL]
 
 BROKEN = ("", "{", "null", "7", "[1,", '{"number":', '{"number":"seven"}', '{"*":[["a"]]}', "[" * 100_000, "NaN", "\ue000")
 CARRIED = ('{"number":"seven"}', '{"*":[["a"]]}')

@@ -16,6 +16,8 @@ from support.patience import PATIENCE
 from support.stores import ready_url
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["postgres", "redis"])

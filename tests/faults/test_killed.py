@@ -20,7 +20,7 @@ from support.execution_log import account, ends, lines, starts
 from support.patience import PATIENCE
 from support.workers import eventually
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow_unless_smoke, pytest.mark.all_stores]
 
 
 def finished(app: Rota) -> int:
@@ -29,6 +29,7 @@ def finished(app: Rota) -> int:
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.cases("postgres|redis")
 def test_twenty_kills_during_two_thousand_jobs_lose_none(app: Rota, fleet: Fleet, ledger: Path) -> None:
     chance = random.Random(2)
     jobs = app.named("nap").using(max_attempts=25).enqueue_many([(0.006,)] * 2_000)
@@ -52,6 +53,7 @@ def test_twenty_kills_during_two_thousand_jobs_lose_none(app: Rota, fleet: Fleet
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.cases("sqlite")
 def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rota, fleet: Fleet, ledger: Path) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
     harmless = app.named("quick").enqueue()

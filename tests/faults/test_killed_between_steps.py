@@ -12,6 +12,8 @@ import pytest
 
 from rota import Rota
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import os, signal
 from rota import Rota, current_job

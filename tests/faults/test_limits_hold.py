@@ -21,6 +21,8 @@ from support.execution_log import Line, account, lines
 from support.stores import fresh_url, only_full
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 STORES = ("sqlite", "postgres", "redis")
 LEASE = 1.5
 WORKERS = 6

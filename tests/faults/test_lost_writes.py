@@ -17,6 +17,8 @@ from support.postgres_servers import PostgresServer
 from support.redis_servers import serving
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 
 def test_redis_loses_one_of_two_concurrent_steps() -> None:
     seats = count(1)

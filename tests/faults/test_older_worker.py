@@ -21,7 +21,7 @@ from support.patience import PATIENCE
 from support.workers import eventually
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-pytestmark = [pytest.mark.timeout(300), SQL]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300), SQL]
 
 WHEEL = Path(__file__).parents[1] / "released" / "wheels" / "rota-0.1.0-py3-none-any.whl"
 """The Rota before places of limits were noted together; `releases/build.py` makes it."""
@@ -37,6 +37,7 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+@pytest.mark.cases("sqlite")
 def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log

@@ -19,7 +19,7 @@ from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow_unless_smoke, pytest.mark.timeout(300)]
 
 Server = PostgresServer | RedisServer
 
@@ -47,6 +47,7 @@ def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     assert "its outcome is not recorded" not in worker.log
 
 
+@pytest.mark.cases("postgres")
 def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     busy_job = app.named("until").enqueue(str(go))

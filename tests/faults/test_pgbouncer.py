@@ -27,7 +27,7 @@ from support.pgbouncer import Bouncer, bouncing
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 LIMITED = json.dumps({"lease": 10, "poll": 0.5, "concurrency": 8})
 

@@ -13,6 +13,8 @@ from rota.model import State
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 ENQUEUES: dict[str, Callable[[Rota], object]] = {
     "one": lambda app: app.tasks["note"].enqueue(""),
     "more than a socket holds": lambda app: app.tasks["note"].enqueue("x" * 12_000_000),

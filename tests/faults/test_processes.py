@@ -18,7 +18,7 @@ from support.execution_log import account
 from support.patience import PATIENCE
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 UNIX_ONLY = ["SIGALRM", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGCHLD", "setitimer", "alarm", "pause"]
 

@@ -19,7 +19,7 @@ from released import HERE
 from rota import Rota
 from support.workers import eventually, grown
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.all_stores, pytest.mark.slow, pytest.mark.timeout(300)]
 
 RATE = 500
 

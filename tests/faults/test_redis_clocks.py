@@ -18,7 +18,7 @@ from support.patience import PATIENCE
 from support.stores import only_full
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 HOUR = 3_600
 WRONG = (0, 1, -1)

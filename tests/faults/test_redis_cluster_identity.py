@@ -14,7 +14,7 @@ from support.redis_servers import HOST, SLOTS, RedisServer, serving
 from support.redis_versions import FETCHING
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(FETCHING)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(FETCHING)]
 
 
 class Shard(NamedTuple):

@@ -28,7 +28,7 @@ from support.redis_servers import HOST, RedisServer, serving
 from support.redis_versions import FETCHING
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.timeout(FETCHING)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(FETCHING)]
 
 KEYS = 20
 _numbers = count()

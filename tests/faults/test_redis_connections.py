@@ -14,7 +14,7 @@ from rota import Limit, Rota, State
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 THREADS, COROUTINES, EACH = 50, 200, 10
 MOST = 4

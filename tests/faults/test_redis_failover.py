@@ -18,7 +18,7 @@ from support.patience import PATIENCE
 from support.redis_servers import RedisServer, Sentinel, serving
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture

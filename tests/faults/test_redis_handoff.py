@@ -16,7 +16,7 @@ from support.patience import PATIENCE
 from support.redis_servers import RedisServer
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 Harm = Callable[[RedisServer], object]
 

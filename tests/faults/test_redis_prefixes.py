@@ -21,7 +21,7 @@ from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 PREFIXES = ("shop", "shop2")
 """One begins as the other does."""

@@ -20,7 +20,7 @@ from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.workers import eventually
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 RULES = "on >secret ~{rota}* &{rota}* +@read +@write +@scripting +@pubsub +@connection +@transaction +time +info"
 """What a user needs; the words of the refusal name the same."""

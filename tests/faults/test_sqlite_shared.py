@@ -24,7 +24,7 @@ from support.patience import PATIENCE
 from support.workers import eventually
 
 MAY_MOUNT = os.geteuid() == 0
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture

@@ -16,6 +16,8 @@ from support.execution_log import account, ends, starts
 from support.patience import PATIENCE
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 LEASE = 3.0
 """Seconds: a machine that is crowded may keep a worker from its beats for a moment."""
 

@@ -13,6 +13,8 @@ from support.postgres_servers import PostgresServer
 from support.redis_servers import serving
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def emit_and_wait(app: Rota, word: str) -> None:
     job = current_job()

@@ -19,6 +19,8 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 
 def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
     """Let another worker run what is left."""
@@ -30,6 +32,7 @@ def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.all_stores
+@pytest.mark.cases("sqlite-before|postgres-after")
 def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, ledger: Path, after: bool) -> None:
     jobs = app.named("nap").enqueue_many([(0.02,)] * 300)
     row = fleet.worker(sigterm=(24, after), poll=0.1)  # often, for there is a call that late where no job is left too

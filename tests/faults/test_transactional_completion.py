@@ -15,7 +15,7 @@ from support.effects import effects, prepare, transaction
 from support.workers import grown
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-pytestmark = SQL
+pytestmark = [pytest.mark.slow, SQL]
 
 TRANSFERS = 2_000
 ACCOUNTS = 20
@@ -33,6 +33,7 @@ def start(fleet: Fleet) -> Program:
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.cases("postgres")
 def test_two_thousand_transfers_under_thirty_kills_are_each_made_once(app: Rota, url: str, fleet: Fleet) -> None:
     chance = random.Random(7)
     app.store.open()

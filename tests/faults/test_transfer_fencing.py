@@ -15,7 +15,7 @@ from support.patience import PATIENCE
 from support.stores import only_full
 from support.workers import eventually
 
-pytestmark = [pytest.mark.all_stores, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.timeout(300)]
 
 
 def moved(source: str, target: str) -> TransferResult:

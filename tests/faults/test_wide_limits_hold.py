@@ -22,6 +22,8 @@ from support.postgres_servers import PostgresServer
 from support.stores import fresh_url
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 PLACES = 400
 LEASE = 1.5
 WORKERS = 4

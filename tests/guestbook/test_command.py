@@ -23,6 +23,8 @@ from support.workers import eventually
 
 from .conftest import ADA
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 COMMANDS = {"module": ["-m", "examples.guestbook"], "folder": [str(ROOT / "examples" / "guestbook")]}
 

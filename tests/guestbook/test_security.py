@@ -11,6 +11,8 @@ from sqlalchemy import event, text
 from . import conftest
 from .conftest import ADA, MakeSite, Site, Visitor, links_in, path_in, shown, text_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def at_the_start_of_a_window(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,6 +18,8 @@ from support.workers import eventually
 
 from .conftest import ADA, MakeSite, Site, shown
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("times", [1, 2], ids=["once", "and its error page fails too"])
 def test_a_request_that_fails_keeps_nothing_and_sends_nothing(any_site: Site, times: int) -> None:

@@ -10,6 +10,8 @@ from examples.guestbook.accounts import TRIES
 
 from .conftest import ADA, MakeSite, Site, path_in, shown, text_of
 
+pytestmark = pytest.mark.slow
+
 NEW = "a quite different one"
 
 

@@ -8,12 +8,15 @@ import subprocess
 import sys
 from contextlib import ExitStack
 
+import pytest
 from playwright.sync_api import expect
 
 from docs.reader import DOCS, Reader
 from rota import Rota, current_job
 from rota.dashboard.server import serving
 from rota.http import Api, Links
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_bar_moves_while_the_job_runs_and_an_open_stream_lets_the_server_stop(page, tmp_path):

@@ -17,6 +17,8 @@ from rota.mail import DeliveryPutOff
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 
 def test_one_connection_serves_message_after_message(mailer: MakeMailer) -> None:
     with odd() as server:

@@ -16,6 +16,8 @@ from rota import ConfigError, Rota
 from rota.mail import Mailer, MessageRefused
 from stores.transactions.drivers import Undone, django_alias
 
+pytestmark = pytest.mark.slow
+
 mailer: Mailer
 """What the settings name."""
 

@@ -23,6 +23,8 @@ from rota.mail.django import EmailBackend
 from stores.transactions.drivers import Undone, django_alias
 from support.stores import fresh_database
 
+pytestmark = pytest.mark.slow
+
 mailer: Mailer
 MAILER = f"{__name__}.mailer"
 Situation = Callable[[Callable[[], object]], object]

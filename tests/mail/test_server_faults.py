@@ -13,6 +13,8 @@ from mail.sinks import DRIP, DROP, HANG, odd
 from rota import Rota, State
 from rota.mail import Delivery, DeliveryFailed, DeliveryPutOff, NotDelivered
 
+pytestmark = pytest.mark.slow
+
 STEPS = ["greeting", "EHLO", "STARTTLS", "AUTH", "MAIL", "RCPT", "DATA", "content"]
 WITH_TLS = ("STARTTLS",)
 WITH_AUTH = ("AUTH PLAIN",)

@@ -13,6 +13,8 @@ from mail.sinks import odd, passwords, sink
 from rota import Rota, State
 from rota.mail import DeliveryFailed, DeliveryPutOff
 
+pytestmark = pytest.mark.slow
+
 ENCODED_WORD = re.compile(r"=\?utf-8\?[qb]\?[^?\s]*\?=")
 ALPHABETS = ["äbcdefgh", "Löwe und Bär ", "日本語", "🦁abc"]
 

@@ -16,6 +16,8 @@ from rota import Rota
 from rota.mail import Mailer, MessageRefused, compose
 from rota.mail.message.letter import RenderedMessage
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def shop(mailer: MakeMailer) -> Mailer:

@@ -8,6 +8,8 @@ import pytest
 
 from released import differences, recorded, run_module
 
+pytestmark = pytest.mark.slow
+
 GOLDEN = recorded("commands")
 
 

@@ -16,6 +16,8 @@ from support.postgres_servers import PostgresServer
 from support.redis_servers import serving
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 DOCS = Path(__file__).parents[2] / "docs" / "stores"
 POSTGRES = (DOCS / "migrations.md").read_text("utf-8")
 REDIS = (DOCS / "redis.md").read_text("utf-8")

@@ -17,6 +17,8 @@ from rota.testing.contract.workflow_helpers import PARKED, settle
 from support.stores import only_full
 from support.workflow_model import Graph, Node
 
+pytestmark = pytest.mark.slow
+
 LEASE = 1_000_000 * SECOND
 """Longer than any example, so that only `kill` loses a worker."""
 

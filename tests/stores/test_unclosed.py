@@ -13,6 +13,8 @@ from rota.stores.shared import lifecycle
 from rota.stores.sql.store import SqlStore
 from support.stores import fresh_url
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import os
 import sys

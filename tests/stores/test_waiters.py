@@ -22,7 +22,7 @@ from support.apps import app
 from support.pgbouncer import bouncing
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores(memory=True)
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores(memory=True)]
 
 __all__ = ["app"]
 

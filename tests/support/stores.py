@@ -18,6 +18,12 @@ if TYPE_CHECKING:
 _numbers = count(1)
 
 
+MAIN_DRIVERS = pytest.mark.cases(
+    "^(?!.*SQLAlchemy)|SQLAlchemy Session, sqlite3|SQLAlchemy Connection, psycopg|SQLAlchemy AsyncSession, asyncpg"
+)
+"""Leaves the other ways of using SQLAlchemy to `--full`."""
+
+
 def kinds(default: object, *others: object) -> list[object]:
     """Return the parameters of a store fixture. The others run only for tests marked `all_stores`, or with `--full`."""
     return [default, *(pytest.param(kind, marks=pytest.mark.other_store) for kind in others)]

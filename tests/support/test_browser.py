@@ -19,6 +19,8 @@ from guestbook.browser.visits import Visits, accessible
 from support.browser import Driven
 from support.chromium import NAMES, chromium, debians
 
+pytestmark = pytest.mark.slow
+
 GREETING = """<!doctype html><html lang="en"><title>A greeting</title><meta name="viewport" content="width=device-width">
 <main><h1>Who is there?</h1><form><label>Name <input name="name"></label> <button>Say</button></form><output></output></main>
 <script>

@@ -18,6 +18,8 @@ from support.redis_versions import FETCHING, FOLDER, NEWEST, VERSIONS, program
 from support.stores import only_full
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 OWNER = """
 import sys
 sys.path.insert(0, sys.argv[1])

@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from rota.testing.contract import StoreContract
+from stores import test_contract
 from support import pgbouncer, redis_versions, system_postgres, tiers
 
 SAMPLE = """
@@ -31,25 +33,17 @@ def test_quick(url): ...
 
 @pytest.mark.full
 def test_rare(): ...
+
+@pytest.mark.cases("1")
+@pytest.mark.parametrize("n", [1, 2])
+def test_some(n): ...
 """
 
 
-def test_the_rules_name_existing_files() -> None:
-    paths = (
-        *tiers.PROCESS_TESTS,
-        *tiers.LONG_TESTS,
-        *tiers.MAIN_PATHS,
-        *tiers.BROWSER_TESTS,
-        *tiers.STORE_TESTS,
-        *tiers.ALL_STORES,
-        *tiers.CONTRACT,
-        *tiers.DRIVER_TESTS,
-    )
-    assert [path for path in paths if not (tiers.TESTS / path).exists()] == []
-    modules = (*tiers.CONTRACT_IN_MEMORY, *tiers.CONTRACT_ON_SQLITE, *tiers.CONTRACT_SLOW_ON_POSTGRES)
+def test_the_contracts_tiers_name_existing_modules_and_tests() -> None:
+    modules = (*test_contract.IN_MEMORY, *test_contract.ON_SQLITE, *test_contract.SLOW_ON_POSTGRES)
     assert [name for name in modules if not find_spec(f"rota.testing.contract.{name}")] == []
-    tests = (key.split("::") for key in tiers.FEWER_CASES)
-    assert [name for path, name in tests if f"def {name}(" not in (tiers.TESTS / path).read_text("utf-8")] == []
+    assert [name for names in test_contract.GUARDS.values() for name in names if not hasattr(StoreContract, name)] == []
 
 
 def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pytest.Config, monkeypatch) -> None:
@@ -62,9 +56,9 @@ def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pyte
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis]"),
+        (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis] some[1]"),
         (["-m", "slow"], "all[redis]"),
-        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare"),
+        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare some[2]"),
     ],
     ids=["quick", "slow", "full"],
 )

@@ -15,6 +15,8 @@ from rota import Abandon, JobFailed, WaitTimeout, current_job
 from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT
 from rota.tasks.current_job import attempt_of
 
+pytestmark = pytest.mark.all_stores
+
 
 def blocks(in_try, depth=2):
     """Statements. Only those inside a `try` may raise, so that the straight run reaches its end."""
@@ -203,6 +205,7 @@ def without_loop(coroutine):
 
 
 @pytest.mark.parametrize("examples", [25, pytest.param(120, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
+@pytest.mark.cases("-25|sqlite")
 def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
     current = {}
 

@@ -23,6 +23,8 @@ from rota import (
 from rota.testing import Clock, drain_through
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 @dataclass
 class Decision:

@@ -14,6 +14,8 @@ from rota import Abandon, JobFailed, Retry, Snooze, current_job
 from rota.admin.waits import steps_of
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.all_stores
+
 
 def run_to_end(app, job):
     for days in range(1, 20):

@@ -10,6 +10,8 @@ import pytest
 from rota import Abandon, JobFailed, Rota, current_job
 from support.workers import working
 
+pytestmark = pytest.mark.all_stores
+
 
 def declare_square(app, broken=()):
     @app.task(keep_result=True)

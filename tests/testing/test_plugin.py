@@ -14,6 +14,8 @@ from rota import Rota
 from rota.testing import assert_enqueued, fresh_store
 from support.postgres_servers import PostgresServer
 
+pytestmark = pytest.mark.slow
+
 pytest_plugins = ["pytester"]
 
 GUIDE = Path(__file__).parents[2] / "docs" / "tasks" / "testing.md"

@@ -16,6 +16,8 @@ from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker.blocked_loop import Gate, gate, is_blocked, sooner
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["gate", "make_app", "sooner"]  # fixtures
 
 

@@ -18,7 +18,7 @@ from rota.stores.shared.history import history_of, roll_up_pending
 from rota.testing.contract.helpers import NOW, claim, join, new, put
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 @pytest.fixture

@@ -16,6 +16,8 @@ from support.patience import PATIENCE
 from support.workers import eventually, room_for_files, working
 from worker import isolated_tasks
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def store_url() -> str:

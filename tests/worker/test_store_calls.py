@@ -19,6 +19,8 @@ from support.execution_log import account, noted
 from support.patience import PATIENCE
 from support.workers import working
 
+pytestmark = pytest.mark.slow
+
 ONCE = ["declare", "join", "twin", "line", "rest", "reconcile", "leave", "beat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]
@@ -83,6 +85,7 @@ class Plan:
 
 
 @pytest.mark.parametrize(("store_url", "operation", "error", "after"), CASES, indirect=["store_url"])
+@pytest.mark.cases("before|StoreUnavailable|postgres")
 def test_a_call_that_fails_once_loses_nothing(
     app: Rota, ledger: Path, operation: str, error: type[Exception], after: bool
 ) -> None:

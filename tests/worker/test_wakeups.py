@@ -17,7 +17,7 @@ from rota.testing.contract.helpers import join
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores(quick=True, memory=True)
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores(quick=True, memory=True)]
 
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""

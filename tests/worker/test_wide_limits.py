@@ -17,6 +17,8 @@ from support.postgres_servers import PostgresServer
 from support.postgres_tables import table
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:

@@ -14,6 +14,8 @@ from support.redis_servers import RedisServer, serving
 from support.stores import fresh_url
 from support.transfers import ids, opened, some
 
+pytestmark = pytest.mark.slow
+
 MANY = 2_100
 """Jobs that were deleted in a row: more than one look goes along."""
 

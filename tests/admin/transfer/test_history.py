@@ -8,7 +8,7 @@ from rota import Rota
 from rota.admin.transfer import move
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_the_history_of_the_source_replaces_that_of_the_target(urls: tuple[str, str]) -> None:

@@ -18,7 +18,7 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
 from support.transfers import FEW, contents, fill, ids, interrupted, opened, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_a_move_goes_on_from_wherever_it_was_interrupted(urls: tuple[str, str], small_pages: None) -> None:
@@ -44,6 +44,7 @@ def test_what_is_there_is_not_written_again(urls: tuple[str, str], small_pages: 
 
 @pytest.mark.slow
 @pytest.mark.timeout(300)
+@pytest.mark.cases("redis-sqlite")
 def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 5)

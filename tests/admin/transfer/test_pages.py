@@ -11,6 +11,8 @@ from rota import Every, Limit, Rota
 from rota.admin.transfer import Stage, move
 from support.transfers import opened
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 KEYS = list("abcde")
 
 

@@ -13,7 +13,7 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import PauseRow, TransferLock
 from support.transfers import opened, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 moving = import_module("rota.admin.transfer.transfer")
 

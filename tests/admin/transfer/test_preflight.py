@@ -17,7 +17,7 @@ from support.newer_schema import END, migrated
 from support.stores import fresh_database
 from support.transfers import ids, interrupted, opened, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def refused(source: str, target: str, words: str) -> str:

@@ -11,7 +11,7 @@ from rota._utils.clock import to_datetime
 from rota.admin.transfer import move
 from rota.testing import Clock, drain_through
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_a_move_neither_doubles_a_scheduled_run_nor_loses_one(urls: tuple[str, str]) -> None:

@@ -15,7 +15,7 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
 from support.transfers import FEW, ids, opened, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 moving = import_module("rota.admin.transfer.transfer")
 

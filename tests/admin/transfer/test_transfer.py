@@ -17,7 +17,7 @@ from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer
 from support.transfers import contents, digest, fill, ids, opened, shop, some
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small_pages: None) -> None:
@@ -144,6 +144,7 @@ print(first, peak() - before)
 """
 
 
+@pytest.mark.cases("postgres-redis")
 def test_memory_stays_bounded(urls: tuple[str, str]) -> None:
     source, target = urls
     heavy = '{"a":"' + "ü" * 100_000 + '"}'

@@ -24,7 +24,7 @@ from support.stores import fresh_database
 from support.transfers import fill, ids, opened, shop, some
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_an_enqueue_to_the_old_store_reports_where_the_jobs_went(urls: tuple[str, str]) -> None:

@@ -16,6 +16,8 @@ from rota.testing.contract.schedules import DUE
 from support.stores import fresh_url
 from support.transfers import contents, digest, fill, opened, shop, some
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 
 def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
     source, last = files

@@ -13,7 +13,7 @@ from rota.admin.transfer.preflight import check
 from stores.test_features import Without
 from support.workflows import Flow
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def test_half_finished_workflows_go_on_in_the_target(urls: tuple[str, str]) -> None:

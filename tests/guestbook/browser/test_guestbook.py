@@ -26,6 +26,8 @@ from mail.sinks import sink
 from support.stores import fresh_database, kinds
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 CONFIRM = "Confirm your address"
 ALREADY = "You have an account already"
 RESET = "Choose another password"

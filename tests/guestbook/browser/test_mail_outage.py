@@ -18,6 +18,8 @@ from support.patience import PATIENCE
 from support.stores import fresh_database, kinds
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 CONFIRM = "Confirm your address"
 
 Serve = Callable[[str], Guestbook]

@@ -21,6 +21,8 @@ from support.newer_schema import GO_ON, newer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def url(postgres_server: PostgresServer) -> Iterator[str]:

@@ -19,6 +19,8 @@ from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 def database_of(store: object) -> PostgresDatabase:
     assert isinstance(store, SqlStore)

@@ -27,6 +27,8 @@ from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 QUEUES = tuple(f"q{n}" for n in range(MERGE_FROM + 1))
 NOW = "(extract(epoch from clock_timestamp()) * 1000000)::bigint"
 

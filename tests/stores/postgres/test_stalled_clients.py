@@ -23,6 +23,8 @@ from support.postgres_helpers import connection_of, database_of, worker
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 HEAVY = f'["{"x" * 2_000_000}"]'
 """More than the buffer of a socket takes."""
 

@@ -24,6 +24,8 @@ from support.postgres_helpers import connection_of, database_of, job, worker
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:

@@ -50,6 +50,8 @@ from rota.testing.contract.races import concurrently
 from stores.redis.many_jobs import LAST, STEP, crowded, kind, left, matching, store_url, work
 from support.redis_servers import RedisServer
 
+pytestmark = pytest.mark.slow
+
 __all__ = ["store_url"]  # fixtures
 
 

@@ -21,7 +21,7 @@ from support.redis_servers import Listen, RedisServer, Sentinel, serving
 from support.redis_versions import FETCHING, VERSIONS
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.timeout(FETCHING)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(FETCHING)]
 
 RULES = "on >secret ~{rota}* &{rota}* +@read +@write +@scripting +@pubsub +@connection +@transaction +time +info"
 """A user who may touch nothing outside the prefix."""

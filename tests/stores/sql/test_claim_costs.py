@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import psycopg
+import pytest
 
 from rota import Rota
 from rota._utils.ids import new_id
@@ -20,6 +21,8 @@ from rota.stores.sqlite.engine import FileEngine
 from rota.testing.limit_cases import DeclaredLimits
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
+
+pytestmark = pytest.mark.slow
 
 WAITING, SCHEDULED, DONE, RUNNING = 20_000, 10_000, 3_000, 1_000
 QUEUES = [f"q{n}" for n in range(50)]

@@ -19,6 +19,8 @@ from rota.errors import SchemaMismatch
 from rota.stores.sql import migrate
 from support.stores import fresh_database
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=["sqlite", "postgres"])
 def url(request, tmp_path):

@@ -15,6 +15,8 @@ from rota.admin import finished_counts
 from support.postgres_servers import PostgresServer
 from support.stores import fresh_database
 
+pytestmark = pytest.mark.slow
+
 Execute = Callable[[str], object]
 
 

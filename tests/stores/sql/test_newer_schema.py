@@ -23,6 +23,8 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 KINDS = ("sqlite", "postgres")
 
 

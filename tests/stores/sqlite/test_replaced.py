@@ -17,7 +17,7 @@ import pytest
 from rota import Rota, StoreUnavailable
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="open files cannot be deleted")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="open files cannot be deleted")]
 linux = pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
 
 

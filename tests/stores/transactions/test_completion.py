@@ -13,6 +13,9 @@ from rota._utils.clock import SECOND
 from rota.stores.base.dialect import WrongDatabase
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Own, Undone, asyncpg_place
+from support.stores import MAIN_DRIVERS
+
+pytestmark = [pytest.mark.slow, MAIN_DRIVERS]
 
 On = Callable[..., None]
 

@@ -21,6 +21,9 @@ from rota.stores.postgres.dialect import PostgresDialect
 from rota.stores.postgres.queries import Queries
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.drivers import POSTGRES, Undone, asyncpg_place, driven, path_of
+from support.stores import MAIN_DRIVERS
+
+pytestmark = MAIN_DRIVERS
 
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer

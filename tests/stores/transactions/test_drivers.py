@@ -13,6 +13,8 @@ from stores.transactions.drivers import Own, Undone
 from support.app_helpers import WORDS
 from support.workers import eventually, working
 
+pytestmark = pytest.mark.slow
+
 On = Callable[..., None]
 
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}

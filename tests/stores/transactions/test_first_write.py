@@ -14,6 +14,9 @@ from rota import JobNotFound, current_job
 from rota._utils.ids import new_id
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import SQLITE, Opener, Own, Undone, django_alias, driven, ends, marks, path_of
+from support.stores import MAIN_DRIVERS
+
+pytestmark = MAIN_DRIVERS
 
 
 @asynccontextmanager

@@ -14,6 +14,9 @@ from rota.model import Inserted, NewJob
 from rota.stores.transactions.enqueue import ainsert, insert
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Own
+from support.stores import MAIN_DRIVERS
+
+pytestmark = MAIN_DRIVERS
 
 
 def receipt(id: str, number: int) -> NewJob:

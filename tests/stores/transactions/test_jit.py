@@ -16,9 +16,10 @@ from rota.errors import ArgumentsError, MoveRefused, StoreError
 from stores.transactions.drivers import POSTGRES, Own, driven
 from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer, StockPostgresServer
+from support.stores import MAIN_DRIVERS
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.slow
+pytestmark = [MAIN_DRIVERS, pytest.mark.slow]
 
 ASSERT_JIT_ON = "do $$ declare setting text; begin show jit into setting; assert setting = 'on'; end $$"
 

@@ -17,6 +17,9 @@ from rota.stores.postgres.queries import Queries
 from rota.testing.contract.helpers import OUTCOMES, claim_request, finish, ids, join
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.drivers import Own, path_of
+from support.stores import MAIN_DRIVERS
+
+pytestmark = MAIN_DRIVERS
 
 
 def rebuild(shop: Shop, **options: Any) -> Any:

@@ -12,7 +12,9 @@ from rota import Cron, Every, Rota
 from rota.stores.transactions import ConnectionAdapter, adapter_for
 from rota.testing import Clock
 from rota.testing.stores import empty_store
-from support.stores import fresh_database
+from support.stores import MAIN_DRIVERS, fresh_database
+
+pytestmark = MAIN_DRIVERS
 
 
 class Undone(Exception):

@@ -12,7 +12,10 @@ import pytest
 from rota import Job, JobNotFound, Snooze, WaitTimeout, current_job
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Own, Undone
+from support.stores import MAIN_DRIVERS
 from support.workers import eventually, working
+
+pytestmark = [pytest.mark.slow, MAIN_DRIVERS]
 
 
 def ask(shop: Shop, timeout: float | None = None, **options: Any) -> Any:

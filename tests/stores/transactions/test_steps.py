@@ -7,6 +7,9 @@ import pytest
 
 from rota import ConfigError, NotSupported, Rota, current_job
 from stores.transactions.drivers import Undone, an_engine
+from support.stores import MAIN_DRIVERS
+
+pytestmark = [pytest.mark.slow_unless_smoke, MAIN_DRIVERS]
 
 
 async def step(own, name, work, within=False):

@@ -21,6 +21,9 @@ from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, ids, join,
 from rota.testing.contract.workflow_helpers import after, is_waiting, run_all, settle
 from stores.transactions.conftest import Shop, argument
 from stores.transactions.drivers import Own, Undone
+from support.stores import MAIN_DRIVERS
+
+pytestmark = [pytest.mark.slow_unless_smoke, MAIN_DRIVERS]
 
 
 def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:

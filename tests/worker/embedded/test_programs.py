@@ -12,6 +12,8 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.embedded.programs import Programs
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 HERE = Path(__file__).parent
 UVICORN = ("-m", "uvicorn", "--port", "0", "--app-dir", str(HERE))
 

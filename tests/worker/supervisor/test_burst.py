@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from rota import Rota
 from rota.model import State
 from support.execution_log import starts
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
+
+pytestmark = pytest.mark.slow
 
 
 def test_idle_processes_stay_until_the_last_job_ends(yard: Yard, app: Rota) -> None:

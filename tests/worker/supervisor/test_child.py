@@ -14,6 +14,8 @@ from rota.worker.supervisor.child import Child, Exited, Received
 from support.patience import PATIENCE
 from support.workers import eventually, room_for_files
 
+pytestmark = pytest.mark.slow
+
 
 def begin(post: SimpleQueue[Received | Exited] | None = None, *command: str) -> Child:
     return Child(1, None, command or ["sleep", "60"], "/", (post or SimpleQueue()).put)

@@ -20,6 +20,8 @@ from support.postgres_servers import PostgresServer
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 

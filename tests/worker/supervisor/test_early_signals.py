@@ -14,6 +14,8 @@ from support.execution_log import starts
 from support.workers import eventually
 from worker.supervisor.conftest import Supervised, Yard
 
+pytestmark = pytest.mark.slow
+
 EARLY = """
 import os
 import signal

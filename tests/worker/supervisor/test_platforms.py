@@ -15,6 +15,8 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.supervisor.conftest import Supervised, Yard
 
+pytestmark = pytest.mark.slow
+
 ORPHANS = """
 import os
 import subprocess

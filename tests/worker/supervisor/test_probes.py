@@ -17,6 +17,8 @@ from support.redis_servers import RedisServer
 from support.workers import eventually, working
 from worker.supervisor.conftest import SHOP, Yard
 
+pytestmark = pytest.mark.slow
+
 OK = (200, "ok\n")
 MODES = pytest.mark.parametrize("options", [(), ("--processes", "2")], ids=["single", "supervised"])
 

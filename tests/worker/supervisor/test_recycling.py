@@ -12,6 +12,8 @@ from support.patience import PATIENCE
 from support.workers import eventually, has_exited
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow
+
 LEAK = """
 import os
 

@@ -14,6 +14,8 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.supervisor.conftest import Supervised, Yard
 
+pytestmark = pytest.mark.slow
+
 CHANGED = r"\d\d:\d\d:\d\d (.*) changed: releasing jobs and restarting workers"
 
 

@@ -6,9 +6,13 @@ import os
 import signal
 from functools import partial
 
+import pytest
+
 from support.app_helpers import states
 from support.patience import PATIENCE
 from support.workers import eventually
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(yard) -> None:

@@ -17,6 +17,8 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow_unless_smoke
+
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 DONE = "rolling restart: done, every worker is a new process"
 

@@ -12,6 +12,8 @@ from rota import Rota, State
 from support.postgres_servers import PostgresServer
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow
+
 
 def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(yard: Yard, tmp_path: Path) -> None:
     (tmp_path / "broken.py").write_text("import no_such_dependency\n")

@@ -16,6 +16,8 @@ from rota.worker.supervisor.systemd import Notifier
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow
+
 
 class Manager:
     """Listens as systemd does."""

@@ -11,6 +11,8 @@ from rota import Rota
 from support.workers import eventually, has_exited
 from worker.supervisor.conftest import Yard
 
+pytestmark = pytest.mark.slow
+
 APP = "worker.forking_tasks:app"
 
 

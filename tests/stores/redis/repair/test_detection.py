@@ -25,6 +25,8 @@ from stores.redis.repair.damage import (
 )
 from support.redis_servers import RedisServer
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_store_in_which_nothing_is_missing_is_left_as_it_is(server: RedisServer, store: Store, keys: Redis) -> None:
     mixed(store)

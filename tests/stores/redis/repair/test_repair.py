@@ -32,6 +32,8 @@ from stores.redis.repair.damage import (
 )
 from support.redis_servers import RedisServer
 
+pytestmark = pytest.mark.slow
+
 
 def test_what_is_put_right_although_nothing_is_missing_stays_as_it_is(server: RedisServer, store: Store, keys: Redis) -> None:
     mixed(store)

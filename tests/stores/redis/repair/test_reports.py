@@ -16,6 +16,8 @@ from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queue
 from stores.redis.repair.damage import DAY, all_of_it, job_key, mend, mixed, numbers, told, twin_of
 from support.redis_servers import RedisServer
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_repair_is_reported_for_a_day(store: Store, keys: Redis) -> None:
     now = store.vitals().now
