@@ -269,3 +269,10 @@ def test_the_stores_timeout_warns_under_its_earlier_name(url, caplog):
 def test_sqlite_refuses_a_timeout_and_points_to_defaults():
     with pytest.raises(ConfigError, match="defaults="):
         open_store("memory://", timeout=5)
+
+
+def test_advice_for_a_wrong_guess_leads_to_what_was_meant():
+    with pytest.raises(ConfigError, match="use max_attempts"):
+        Rota("memory://", defaults={"retries": 3})
+    with pytest.raises(ConfigError, match="only with a URL of Postgres or Redis"):
+        Rota("memory://", reply_timeout=3).jobs()

@@ -82,6 +82,8 @@ def open_store(url: str, **options: object) -> Store:
         hint = celery_hint("app", options) if scheme in _BUILT_IN else ""
         if scheme in ("sqlite", "memory") and "timeout" in options:
             hint = hint or TIMEOUT_ADVICE
+        elif scheme in ("sqlite", "memory") and "reply_timeout" in options:
+            hint = hint or "It has no server to wait for: pass reply_timeout only with a URL of Postgres or Redis"
         message = f"the store {scheme}:// does not take these options ({', '.join(options)}): {error}"
         raise ConfigError(f"{message}. {hint}" if hint else message) from error
 

@@ -130,6 +130,8 @@ def _unknown(name: object) -> ConfigError:
         return ConfigError(f"{name!r} cannot be in defaults: {_REFUSED[str(name)]}")
     if hint := celery_hint("declaration", [str(name)]):
         return ConfigError(f"defaults has no option {name!r}. {hint}")
+    if name in ("retries", "attempts"):  # the nearest name, `retry`, is the delay
+        return ConfigError(f"defaults has no option {name!r}: use max_attempts, which includes the first run")
     near = get_close_matches(str(name).lower(), OPTIONS, 1)
     advice = f"did you mean {near[0]!r}?" if near else f"the options are {', '.join(sorted(OPTIONS))}"
     return ConfigError(f"defaults has no option {brief(name)}: {advice}")

@@ -300,8 +300,20 @@ class Slots:
             return self.in_flight | self._stuck | self._blocking
 
     def blocked_for(self) -> float:
-        """Return how many seconds every slot has been occupied by an abandoned attempt, so that nothing can start."""
-        return monotonic() - self._blocked_at if len(self._blocking) == self.capacity else 0.0
+        """Return how many seconds every slot, or every slot of one queue, has been occupied by an abandoned attempt."""
+        if self._blocking and (len(self._blocking) == self.capacity or self.blocked_queue() is not None):
+            return monotonic() - self._blocked_at
+        return 0.0
+
+    def blocking_by_queue(self) -> Counter[str]:
+        """Return how many slots the abandoned attempts of each queue keep."""
+        with self._lock:
+            return Counter(attempt.job.queue for attempt in self._blocking)
+
+    def blocked_queue(self) -> str | None:
+        """Return a queue whose own slots are all kept by abandoned attempts."""
+        blocking = self.blocking_by_queue()
+        return next((queue for queue, slots in self.queue_slots.items() if blocking[queue] >= slots), None)
 
     def end(self, attempt: Attempt, outcome: Outcome) -> bool:
         """Record an attempt's outcome, and return whether the caller still has its slot. Only the first outcome counts.

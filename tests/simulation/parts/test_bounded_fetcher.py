@@ -38,6 +38,18 @@ def test_a_queue_that_was_left_out_is_claimed_from_once_it_has_a_slot(parts):
     assert fetcher.should_claim()
 
 
+def test_hung_jobs_keep_no_more_slots_than_their_queue_has_and_then_end_the_worker(parts):
+    worker = parts(slots=2)
+    fetcher = bounded(worker, queue_slots={"default": 1})
+    for reassigned in (True, True, False):
+        assert (fetcher.claim_request(worker.id, False).queues, worker.slots.blocked_for()) == (("default",), 0)
+        worker.slots.add(hung := fetcher.attempts([worker.claim()[0].job], worker.id, {}))
+        assert worker.slots.abandon(hung[0], SUCCEEDED) is reassigned
+        worker.slots.take_outcomes()
+    worker.sleep(1)
+    assert (fetcher.claim_request(worker.id, False), worker.slots.blocked_for() > 0) == (None, True)
+
+
 def test_a_replaced_workers_jobs_keep_the_slots_of_their_queue(parts):
     worker = parts(slots=8)
     fetcher = bounded(worker, queue_slots={"default": 3})

@@ -166,6 +166,7 @@ class BoundedFetcher(Fetcher):
         """Return the free slots of each queue that has its own. A pending claim takes as many as it may fill."""
         taken = Counter(each.job.queue for each in self._current_occupants())
         taken.update(self._slots.withheld_by_queue)
+        taken.update(self._slots.blocking_by_queue())
         claims = [each.claim for each in self._requests if each.claim is not None]
         return {
             queue: slots - taken[queue] - sum(claim.limit for claim in claims if queue in claim.queues)

@@ -76,8 +76,10 @@ class Timeouts:
         """Return an error message if abandoned jobs have occupied every slot for so long that the worker must exit."""
         if self._slots.blocked_for() < ALL_BLOCKED_TIMEOUT:
             return None
+        queue = self._slots.blocked_queue()
+        slots = self._slots.capacity if queue is None else f"{self._slots.queue_slots[queue]} of the queue {queue!r}"
         return (
-            f"every slot ({self._slots.capacity}) is held by a job that is still running after its timeout: "
+            f"every slot ({slots}) is held by a job that is still running after its timeout: "
             "the worker exits so that it can be restarted"
         )
 
