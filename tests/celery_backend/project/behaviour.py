@@ -9,11 +9,13 @@ from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
+from types import SimpleNamespace
 from uuid import uuid4
 
 import pytest
 import shop
 from celery import Celery, Task, chord, group
+from celery.app.task import Context
 from celery.bin.worker import worker as celerys_worker
 from celery.bootsteps import ConsumerStep, StartStopStep
 from celery.exceptions import ChordError, InvalidTaskError, NotRegistered, TaskRevokedError, TimeLimitExceeded, WorkerLostError
@@ -380,6 +382,34 @@ def test_results_expire_and_can_be_forgotten():
     assert kept.state == "STARTED"
     kept.forget()
     assert kept.state == "PENDING"
+
+
+@pytest.mark.parametrize(("chord_expires", "pauses"), [(None, [70, 40, 40]), (1000, [300, 300, 300])])
+def test_a_nested_chord_outlasts_result_expires(tmp_path, monkeypatch, chord_expires, pauses):
+    own = Celery(backend=f"rota+sqlite:///{tmp_path}/results.db", set_as_current=False)
+    own.conf.update(
+        result_expires=100, result_chord_expires=chord_expires, task_always_eager=True, task_store_eager_result=True
+    )
+    if not hasattr(own.backend, "chord_expires"):
+        pytest.skip("before Celery 5.7, a chord must end within result_expires")
+    clock, calls = SimpleNamespace(now=time.time(), monotonic=time.monotonic), []
+    clock.time = lambda: clock.now
+    clock.sleep = lambda _: pytest.fail("the chord waits for a part that has not ended")
+    monkeypatch.setattr("rota.stores.sql.key_values.time", clock)
+    monkeypatch.setattr("celery.backends.base.time", clock)
+
+    @own.task(shared=False)
+    def collect(results):
+        calls.append(results)
+
+    body = collect.s()
+    first, *nested = (own.AsyncResult(id) for id in "abc")
+    own.backend.apply_chord(("header", [first, own.GroupResult("nested", nested)]), body)
+    for id, pause in zip("abc", pauses, strict=True):
+        assert calls == []
+        clock.now += pause
+        own.backend.mark_as_done(id, id.upper(), request=Context(id=id, group="header", chord=dict(body, chord_size=2)))
+    assert calls == [["A", ["B", "C"]]]
 
 
 def test_results_and_counts_follow_a_move_of_the_store(tmp_path):
