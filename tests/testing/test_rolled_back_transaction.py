@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
 from rota import Rota, current_job
-from rota.errors import ConfigError, JobNotFound
+from rota.errors import ConfigError, JobNotFound, StoreUnavailable
 from rota.testing import (
     Clock,
     aassert_enqueued,
@@ -154,6 +154,28 @@ def test_a_plain_connection_outlives_the_database_error_of_a_job(app: Rota) -> N
         connection.rollback()
 
 
+@pytest.mark.parametrize("first", ["read", "write"])
+def test_the_methods_of_the_app_join_the_transaction(app: Rota, first: str) -> None:
+    with connect(app) as connection:
+        job = app.named("greet").using(connection=connection).enqueue()
+        if first == "read":
+            assert app.jobs() == [job]
+            for read in (app.stats, app.queues, app.check, app.limits, app.schedules, app.workers):
+                read()
+        app.pause("*")
+        assert app.store.pauses()
+        connection.rollback()
+    assert not app.store.pauses()
+
+
+def test_a_transaction_without_jobs_is_named_when_it_locks_sqlite(tmp_path: Path) -> None:
+    with fresh_store(Rota("memory://"), f"sqlite:///{tmp_path}/jobs.db", patience=0.1) as app, connect(app) as connection:
+        app.jobs()
+        connection.execute("begin immediate")
+        with pytest.raises(StoreUnavailable, match="a test's fixture holds one"):
+            app.pause("*")
+
+
 def test_a_plain_async_connection(app: Rota) -> None:
     @app.task
     async def greet() -> None: ...
@@ -163,7 +185,8 @@ def test_a_plain_async_connection(app: Rota) -> None:
         connection = await (aiosqlite.connect(path_of(app.url)) if is_sqlite else asyncpg.connect(**asyncpg_place(app.url)))
         try:
             await connection.execute("begin")
-            await greet.using(connection=connection).aenqueue()
+            job = await greet.using(connection=connection).aenqueue()
+            assert await app.ajobs() == [job]
             assert len(await app.adrain()) == 1
             await connection.execute("rollback")
         finally:

@@ -768,11 +768,11 @@ class Rota:
 
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
-        rows = admin.jobs.find(self.store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
+        rows = admin.jobs.find(self._admin_store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
         if search is not None or failing or oldest_first:  # `find` has validated the rest
             wanted = admin.Search(admin.jobs.where(status).states, queue, task, key, query=search, failing=failing)
             found = admin.search.all_matches(
-                self.store,
+                self._admin_store,
                 wanted,
                 before=before,
                 now=self.now(),
@@ -786,7 +786,7 @@ class Rota:
 
     def stats(self) -> admin.Stats:
         """Return job counts by state, queue and task, how long the oldest job has waited, and the workers."""
-        return admin.health.stats(self.store, self.now())
+        return admin.health.stats(self._admin_store, self.now())
 
     astats = async_variant(stats)
 
@@ -825,9 +825,11 @@ class Rota:
     ) -> list[admin.Problem]:
         ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
-        found = admin.health.check(self.store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived)
+        found = admin.health.check(
+            self._admin_store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived
+        )
         if check_flag("jobs", jobs):
-            found += admin.health.check_jobs(self.store, self.now(), ignored, tasks=self.tasks)
+            found += admin.health.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks)
         return found
 
     acheck = async_variant(check)
@@ -837,13 +839,13 @@ class Rota:
 
         Reads every unfinished job and no finished ones.
         """
-        return admin.queues.queues(self.store, self._queues(), self.now())
+        return admin.queues.queues(self._admin_store, self._queues(), self.now())
 
     aqueues = async_variant(queues)
 
     def workers(self) -> list[WorkerRow]:
         """List the workers registered in the store, oldest first."""
-        return self.store.workers()
+        return self._admin_store.workers()
 
     aworkers = async_variant(workers)
 
@@ -910,7 +912,7 @@ class Rota:
         ...     app.audit_log()
         []
         """
-        return admin.audit.records(self.store, limit, before, self.now(), job)
+        return admin.audit.records(self._admin_store, limit, before, self.now(), job)
 
     aaudit_log = async_variant(audit_log)
 
@@ -921,7 +923,7 @@ class Rota:
         ...     app.signal_waits()
         []
         """
-        return admin.signal_waits.longest(self.store, signal, limit)
+        return admin.signal_waits.longest(self._admin_store, signal, limit)
 
     asignal_waits = async_variant(signal_waits)
 
@@ -954,7 +956,7 @@ class Rota:
         A keyed limit has one partition for each key that was used recently or has a size of its own. Limits of other apps on
         the same store are included, without their declared sizes.
         """
-        return admin.limits.list_limits(self.store, self.limit_registry, self.now(), idle=None)
+        return admin.limits.list_limits(self._admin_store, self.limit_registry, self.now(), idle=None)
 
     alimits = async_variant(limits)
 
@@ -974,7 +976,7 @@ class Rota:
         name of the last schedule as `after`.
         """
         wanted = admin.schedules.Selection(None if task is None else schedule_edits.task_name(task), name, search, after, limit)
-        return admin.schedules.schedules(self.store, self.schedule_registry, self.now(), wanted, self.tasks)
+        return admin.schedules.schedules(self._admin_store, self.schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
 
@@ -1024,7 +1026,7 @@ class Rota:
         `name` may be omitted if the task has one schedule. If another job holds the schedule's unique key, that job is
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
-        store = None if self.eager else self.store
+        store = None if self.eager else self._admin_store
         job = admin.schedules.extra_run(
             store, self.schedule_registry, schedule_edits.task_name(task), name, self.now(), self.tasks
         )
@@ -1097,9 +1099,11 @@ class Rota:
 
         A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
         """
-        changed = admin.bulk.change_all(self.store, move, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        changed = admin.bulk.change_all(
+            self._admin_store, move, where, self.settings.kept, self.now(), tell, self._queues(), before
+        )
         if move == Transition.RETRY:
-            admin.followers.warn_of_stranded(self.store, changed)
+            admin.followers.warn_of_stranded(self._admin_store, changed)
         return changed
 
     achange_all = async_variant(change_all)
@@ -1117,7 +1121,9 @@ class Rota:
     ) -> list[Changed]:
         """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
         changes = edit_of(queue, priority, delay, run_at)
-        return admin.bulk.change_all(self.store, changes, where, self.settings.kept, self.now(), tell, self._queues(), before)
+        return admin.bulk.change_all(
+            self._admin_store, changes, where, self.settings.kept, self.now(), tell, self._queues(), before
+        )
 
     aedit_all = async_variant(edit_all)
 
@@ -1133,7 +1139,7 @@ class Rota:
         A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
         later. Workers of Rota 0.3.0 ignore it, and a warning names them.
         """
-        admin.queues.pause(self.store, queue, until, by, self.now())
+        admin.queues.pause(self._admin_store, queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(self, queue))
 
     apause = async_variant(pause)
@@ -1143,7 +1149,7 @@ class Rota:
 
         `"*"` ends the pause of all queues, but not those of single ones. Until then, a resumed queue stays paused.
         """
-        was_paused = admin.queues.resume(self.store, queue, self.now())
+        was_paused = admin.queues.resume(self._admin_store, queue, self.now())
         admin.queues.warn(admin.queues.resume_warning(self, queue))
         return was_paused
 
@@ -1159,20 +1165,20 @@ class Rota:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self.store, name := schedule_edits.task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._admin_store, name := schedule_edits.task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(self, name))
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return admin.queues.resume_task(self.store, schedule_edits.task_name(task), self.now())
+        return admin.queues.resume_task(self._admin_store, schedule_edits.task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
     def paused_tasks(self) -> dict[str, PauseRow]:
         """Return the pause of each paused task, by its name."""
-        return admin.queues.task_pauses(self.store.pauses(), self.now() or self.store.vitals().now)
+        return admin.queues.task_pauses(self._admin_store.pauses(), self.now() or self._admin_store.vitals().now)
 
     apaused_tasks = async_variant(paused_tasks)
 
@@ -1193,7 +1199,7 @@ class Rota:
         >>> app.close()
         """
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        admin.limits.set_size(self.store, self.limit_registry, name, size, self.now(), stored)
+        admin.limits.set_size(self._admin_store, self.limit_registry, name, size, self.now(), stored)
 
     aset_limit = async_variant(set_limit)
 
@@ -1204,15 +1210,15 @@ class Rota:
         own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
         steps. That takes a few seconds per 100,000 jobs.
         """
-        periods, own = admin.retention.periods(self.store, self.settings.ages, ages(keep) if keep else None, self.tasks)
-        return admin.jobs.purge(self.store, periods, self.now(), own=own)
+        periods, own = admin.retention.periods(self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        return admin.jobs.purge(self._admin_store, periods, self.now(), own=own)
 
     apurge = async_variant(purge)
 
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
-        periods, own = admin.retention.periods(self.store, self.settings.ages, ages(keep) if keep else None, self.tasks)
-        return admin.retention.prunable(self.store, periods, self.now(), own)
+        periods, own = admin.retention.periods(self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        return admin.retention.prunable(self._admin_store, periods, self.now(), own)
 
     apurgeable = async_variant(purgeable)
 
@@ -1279,7 +1285,7 @@ class Rota:
         [('default', 1)]
         >>> app.close()
         """
-        return admin.history.series(self.store, since, step, queue, task, self.now())
+        return admin.history.series(self._admin_store, since, step, queue, task, self.now())
 
     ahistory = async_variant(history)
 
@@ -1292,13 +1298,13 @@ class Rota:
         task: str | None = None,
     ) -> list[admin.Summary]:
         """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
-        return admin.history.summaries(self.store, by, since, queue, task, self.now())
+        return admin.history.summaries(self._admin_store, by, since, queue, task, self.now())
 
     ahistory_by = async_variant(history_by)
 
     def history_totals(self) -> list[admin.Total]:
         """Return counters and histograms that only grow, for each queue and task that had an attempt in the last 30 days."""
-        return admin.history.totals(self.store)
+        return admin.history.totals(self._admin_store)
 
     ahistory_totals = async_variant(history_totals)
 
@@ -1317,6 +1323,13 @@ class Rota:
         if self.eager:
             raise NotSupported("eager mode has no store: use the Job that enqueue returned, or an app without eager=True")
         return self.lazy_store.open()
+
+    @property
+    def _admin_store(self) -> Store:
+        """The store for queries and administration. Under `fresh_store`, it sees the jobs of the test's open transaction."""
+        if (test := self._client.test_transactions) is not None:
+            test.join_only()
+        return self.store
 
     def now(self) -> Micros | None:
         """Return the time of the app's `clock`, or `None` if the app uses the store's clock."""

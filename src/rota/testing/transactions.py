@@ -41,8 +41,8 @@ class _Transaction:
 class StoreUnderTest(LazyStore):
     """The store of `fresh_store`. Implements `rota.stores.transactions.uncommitted.Observer`.
 
-    The first assertion, drain or handle that needs uncommitted jobs joins their transaction. From then on `open` returns a view
-    of the store inside it, until it ends. Nothing joins in a test with a worker, whose threads must not use the connection.
+    The first assertion, drain, handle or administrative call joins the transaction with uncommitted jobs. From then on `open`
+    returns a view inside it, until it ends. Nothing joins in a test with a worker, whose threads must not use the connection.
     """
 
     def __init__(self, url: str, options: Mapping[str, Any], make: Callable[[], Store]) -> None:
@@ -74,6 +74,10 @@ class StoreUnderTest(LazyStore):
     def join(self) -> None:
         """Join the open transaction that has uncommitted jobs, if there is one."""
         self._join([each for each in list(self._transactions.values()) if self._can_join(each)])
+
+    def join_only(self) -> None:
+        with suppress(ConfigError):
+            self.join()
 
     def join_for(self, ids: Sequence[str]) -> None:
         self._join([each for each in list(self._transactions.values()) if each.ids.intersection(ids) and self._can_join(each)])
@@ -119,8 +123,7 @@ class StoreUnderTest(LazyStore):
             attempt.start_clock(timed=False)
             with store.around_job(lambda: self.joined() is store):
                 outcome = inline.perform_in_process(attempt)
-        with suppress(ConfigError):  # the outcome must be recorded
-            self.join()  # the job may be the first to enqueue in the test's transaction
+        self.join_only()  # the job may be the first to enqueue in the test's transaction
         return outcome
 
 

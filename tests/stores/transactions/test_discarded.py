@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import sqlite3
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import ExitStack, closing, suppress
+from contextlib import AsyncExitStack, ExitStack, closing, suppress
 from inspect import isawaitable
 from typing import Any
 
@@ -84,6 +85,77 @@ def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on_watched: Any, reports
         on_watched(failed)
     assert reports() == []
     assert shop.found() == ([], [])
+
+
+@pytest.mark.parametrize("raises_again", [False, True])
+def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on_watched: Any, reports: Reports, raises_again: bool) -> None:
+    async def use(own: Own) -> None:
+        try:
+            raise Undone
+        except Undone:
+            try:
+                raise KeyError
+            except KeyError:
+                await own.enqueue(shop.send_receipt.using(connection=own.connection), 1)
+            try:
+                if raises_again:
+                    raise KeyError
+            finally:
+                await call(own, "close")
+
+    with suppress(KeyError):
+        on_watched(use)
+    assert len(reports()) == (0 if raises_again else 1)
+
+
+@pytest.mark.parametrize("in_savepoint", [False, True])
+@pytest.mark.parametrize("kind", ["psycopg", "async psycopg", "session", "async session"])
+def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Reports, kind: str, in_savepoint: bool) -> None:
+    shop = postgres_shop
+
+    async def use() -> None:
+        async with AsyncExitStack() as stack:
+            db: Any
+            if kind == "psycopg":
+                db = stack.enter_context(psycopg.connect(shop.url))
+            elif kind == "async psycopg":
+                db = await stack.enter_async_context(await psycopg.AsyncConnection.connect(shop.url))
+            elif kind == "session":
+                db = stack.enter_context(Session(stack.enter_context(an_engine(shop.url))))
+            else:
+                engine = await stack.enter_async_context(an_async_engine(shop.url, "psycopg"))
+                db = await stack.enter_async_context(AsyncSession(engine))
+
+            async def done(result: Any) -> None:
+                if isawaitable(result):
+                    await result
+
+            sql = text if "session" in kind else str
+            task = shop.send_receipt.using(connection=db)
+            await done(task.aenqueue(1) if "async" in kind else task.enqueue(1))
+            await done(db.execute(sql("savepoint mine")))
+            with pytest.raises(Exception, match="division by zero"):
+                await done(db.execute(sql("select 1 / 0")))
+            if in_savepoint:
+                await done(db.execute(sql("rollback to mine")))
+            await done(db.commit())
+
+    asyncio.run(use())
+    assert ["in a savepoint" in report for report in reports()] == ([] if in_savepoint else [True])
+    assert shop.found() == ([], [1] if in_savepoint else [])
+
+
+def test_a_failed_block_reports_only_its_own_jobs(postgres_shop: Shop, reports: Reports) -> None:
+    shop = postgres_shop
+    with psycopg.connect(shop.url) as connection:
+        with connection.transaction():
+            shop.app.named("kept").using(connection=connection).enqueue(1)
+        with connection.transaction():
+            shop.app.named("lost").using(connection=connection).enqueue(2)
+            with suppress(psycopg.DataError):
+                connection.execute("select 1 / 0")
+    [report] = reports()
+    assert "(lost)" in report
 
 
 def test_a_released_savepoint_commits_nothing(shop: Shop, on_watched: Any, reports: Reports) -> None:

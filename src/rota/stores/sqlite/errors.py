@@ -23,7 +23,8 @@ def translate(error: sqlite3.Error, path: Path, timeout: float) -> StoreError:
         case "SQLITE_BUSY" | "SQLITE_LOCKED":
             return StoreUnavailable(
                 f"the SQLite file {path} was locked by another connection for {timeout:g} s: find the transaction that stays "
-                "open; inside a transaction of your own, enqueue through its connection"
+                "open; inside a transaction of your own, enqueue through its connection. If a test's fixture holds one, make "
+                "other calls, such as app.pause, before it begins"
             )
         case "SQLITE_READONLY" if name == "SQLITE_READONLY_DBMOVED":
             return StoreUnavailable(f"the SQLite file {path} was deleted or replaced while in use: reconnect and try again")

@@ -6,12 +6,12 @@ discarded if the connection sees it before the rollback that closing implies, an
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from typing import Any
 from weakref import ref
 
-from rota.stores.transactions.uncommitted import Uncommitted, forget, is_excused, observe, open_transactions, original
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, observe, open_transactions, original
 
 
 def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> Uncommitted | None:
@@ -24,9 +24,16 @@ def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> 
     return transaction
 
 
-def _at_risk(connection: object) -> Uncommitted | None:
-    transaction = open_transactions.get(connection)
-    return transaction if transaction is not None and transaction.is_open() and not is_excused() else None
+@contextmanager
+def _at_risk(connection: object, cause: object) -> Iterator[Uncommitted | None]:
+    """Stop following the connection, and yield its transaction if a close may discard jobs by accident."""
+    if (transaction := open_transactions.pop(connection, None)) is None:
+        yield None
+        return
+    try:
+        yield transaction if transaction.is_open() and any(call.is_accident(cause) for call in transaction.calls) else None
+    finally:
+        transaction.end()
 
 
 class Closing:
@@ -43,17 +50,17 @@ class Closing:
         forget(self)
 
     def close(self) -> None:
+        cause = close_cause()
         try:
-            if (transaction := _at_risk(self)) is not None:
-                with suppress(Exception):  # the transaction has failed, or the connection is broken
+            with _at_risk(self, cause) as transaction, suppress(Exception):  # it has failed, or the connection is broken
+                if transaction is not None:
                     adapter, dialect = self._rota_adapter(self), transaction.calls[-1].dialect
                     seen = []
                     for _ in range(2):
                         seen.append(adapter.run(transaction.visible_steps(), dialect))
                         original(self).rollback()
-                    transaction.report_among(seen[0] - seen[1])
+                    transaction.report_among(seen[0] - seen[1], cause)
         finally:
-            forget(self)
             original(self).close()
 
 
@@ -71,15 +78,15 @@ class AsyncClosing:
         forget(self)
 
     async def close(self) -> None:
+        cause = close_cause()
         try:
-            if (transaction := _at_risk(self)) is not None:
-                with suppress(Exception):
+            with _at_risk(self, cause) as transaction, suppress(Exception):
+                if transaction is not None:
                     adapter, dialect = self._rota_adapter(self), transaction.calls[-1].dialect
                     seen = []
                     for _ in range(2):
                         seen.append(await adapter.arun(transaction.visible_steps(), dialect))
                         await original(self).rollback()
-                    transaction.report_among(seen[0] - seen[1])
+                    transaction.report_among(seen[0] - seen[1], cause)
         finally:
-            forget(self)
             await original(self).close()

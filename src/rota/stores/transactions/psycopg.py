@@ -12,7 +12,7 @@ from psycopg.rows import tuple_row
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
-from rota.stores.transactions.uncommitted import Uncommitted
+from rota.stores.transactions.uncommitted import Uncommitted, forget, open_transactions, original
 
 T = TypeVar("T")
 
@@ -102,11 +102,22 @@ class AsyncPsycopgConnection:
             raise dialect.meaning(error) from error
 
 
-class _Closing(Closing):
+class _Commands:
+    def _exec_command(self, command: Any, *args: Any, **kwargs: Any) -> Any:
+        """psycopg's private method, because no public one shows the commit of a `transaction()` block."""
+        if isinstance(command, bytes) and (transaction := open_transactions.get(self)) is not None:
+            if command == b"COMMIT":
+                transaction.before_commit(self)
+            elif command.startswith(b"BEGIN"):  # a block or plain SQL has ended the previous transaction
+                forget(self)
+        return original(self)._exec_command(command, *args, **kwargs)
+
+
+class _Closing(Closing, _Commands):
     _rota_adapter = PsycopgConnection
 
 
-class _AsyncClosing(AsyncClosing):
+class _AsyncClosing(AsyncClosing, _Commands):
     _rota_adapter = AsyncPsycopgConnection
 
 

@@ -16,7 +16,16 @@ from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details
 from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
-from rota.stores.transactions.uncommitted import Uncommitted, forget, is_excused, observe, open_transactions, original, report
+from rota.stores.transactions.uncommitted import (
+    DELIBERATE,
+    Uncommitted,
+    close_cause,
+    forget,
+    observe,
+    open_transactions,
+    original,
+    report,
+)
 
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
     from sqlalchemy.engine import Connection
@@ -29,8 +38,8 @@ _NO_ACTIVE_TRANSACTION = "25P01"
 """The SQLSTATE that Postgres returns for a savepoint outside a transaction."""
 _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
-_unexcused_close: ContextVar[bool] = ContextVar("rota_unexcused_close", default=False)
-"""Whether an async session or connection is closing with no exception. Its own task and greenlet cannot see the caller's."""
+_async_close_cause: ContextVar[object] = ContextVar("rota_async_close_cause", default=DELIBERATE)
+"""Why an async session or connection is closing. Its own task and greenlet cannot see the caller's exception."""
 
 
 class SqlalchemyConnection:
@@ -178,7 +187,9 @@ class _Ending:
     is_active: bool
 
     def commit(self) -> None:
-        if not self._is_savepoint():
+        if not self._is_savepoint():  # releasing a savepoint of a failed transaction raises
+            if self.is_active and (transaction := open_transactions.get(self.connection)) is not None and transaction.is_open():
+                transaction.before_commit(self.connection.connection.driver_connection)
             self._drop()
         original(self).commit()
         if (transaction := open_transactions.get(self.connection)) is not None:
@@ -192,19 +203,19 @@ class _Ending:
         original(self).rollback()
 
     def close(self) -> None:
-        self._drop(accident=_unexcused_close.get() if self.connection.dialect.is_async else not is_excused())
+        self._drop(_async_close_cause.get() if self.connection.dialect.is_async else close_cause())
         original(self).close()
 
     def _is_savepoint(self) -> bool:
         return isinstance(self, NestedTransaction)
 
-    def _drop(self, *, accident: bool = False) -> None:
+    def _drop(self, cause: object = DELIBERATE) -> None:
         """Forget the jobs of this transaction or savepoint."""
         if not self.is_active or (transaction := open_transactions.get(self.connection)) is None:
             return
         own = [call for call in transaction.calls if not self._is_savepoint() or call.savepoint == id(self)]
-        if accident and own and transaction.is_open():
-            report(own)
+        if (lost := [call for call in own if call.is_accident(cause)]) and transaction.is_open():
+            report(lost)
         if not self._is_savepoint():
             forget(self.connection)
             return
@@ -215,15 +226,15 @@ class _Ending:
 class _AsyncClosing:
     def close(self) -> Coroutine[Any, Any, None]:
         """No coroutine function: `async with` calls it in the caller's task, and awaits the result in another."""
-        return _closed(original(self).close(), unexcused=not is_excused())
+        return _closed(original(self).close(), close_cause())
 
 
-async def _closed(closing: Awaitable[None], *, unexcused: bool) -> None:
-    token = _unexcused_close.set(unexcused)
+async def _closed(closing: Awaitable[None], cause: object) -> None:
+    token = _async_close_cause.set(cause)
     try:
         await closing
     finally:
-        _unexcused_close.reset(token)
+        _async_close_cause.reset(token)
 
 
 def _observed_savepoint(connection: Connection) -> int | None:

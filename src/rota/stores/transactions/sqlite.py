@@ -11,7 +11,7 @@ from weakref import finalize
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, execute_steps
-from rota.stores.transactions.uncommitted import Uncommitted, is_excused
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 
 T = TypeVar("T")
 
@@ -91,7 +91,7 @@ class _Trace:
     def _closed(self, key: int) -> None:
         _traces.pop(key, None)
         if self._transaction is not None:
-            (self._transaction.end if is_excused() else self._transaction.abandon)()
+            self._transaction.abandon(close_cause())
 
 
 _traces: dict[int, _Trace] = {}

@@ -1,7 +1,8 @@
 """Follows the jobs in a caller's transaction, and reports those that its end discards by accident.
 
-An accident is an end with no commit, no explicit rollback and no exception. No driver has an event that tells a rollback from a
-close, so `observe` overrides those methods, on the objects that carry jobs and on no others.
+An accident is an end with no commit, no explicit rollback and no exception since the enqueue, or the commit of a failed
+transaction. No driver has an event that tells a rollback from a close, so `observe` overrides those methods, on the objects
+that carry jobs and on no others.
 """
 
 from __future__ import annotations
@@ -25,6 +26,16 @@ _MAX_CALLS = 100
 """The number of a transaction's latest enqueues that are remembered."""
 _LIBRARIES = frozenset({"rota", "asyncio", "contextlib", "asgiref", "concurrent", "threading"})
 """The packages whose frames lie between an insert and the line that enqueued."""
+_NO_COMMIT = "its transaction ended without a commit: commit after the enqueue, or call rollback() if you mean to discard it"
+_FAILED = (
+    "a statement in its transaction failed, so PostgreSQL turned the commit into a rollback: run a statement whose error you "
+    "catch in a savepoint, such as session.begin_nested() or connection.transaction()"
+)
+_IN_ERROR = 3
+"""libpq's status of a failed transaction."""
+
+DELIBERATE = object()
+"""The cause of a close that is meant to discard every job."""
 
 tearing_down = False
 """Set while a test is torn down. Its fixtures close their connections in order to discard what the test wrote."""
@@ -35,6 +46,10 @@ class Observer(Protocol):
 
     def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None: ...
     def discarded(self, message: str) -> None: ...
+
+    def join_only(self) -> None:
+        """Move the app's store into the open transaction that has jobs, if there is exactly one."""
+        ...
 
     def join_for(self, ids: Sequence[str]) -> None:
         """Move the app's store into the transaction that has one of these jobs, if any has."""
@@ -56,6 +71,12 @@ class Enqueue:
     dialect: Dialect
     observer: Observer | None
     savepoint: object = None
+    handling: tuple[object, ...] = ()
+    """Identifies the exceptions that were being handled at the time."""
+
+    def is_accident(self, cause: object) -> bool:
+        """Return whether a close with this `close_cause` discards the jobs by accident."""
+        return cause is None or cause in self.handling
 
 
 class Uncommitted:
@@ -80,7 +101,7 @@ class Uncommitted:
         return False
 
     def add(self, task: str, ids: Sequence[str], dialect: Dialect, observer: Observer | None) -> None:
-        self.calls.append(Enqueue(task, ids[0], _calling_line(), dialect, observer, self.savepoint))
+        self.calls.append(Enqueue(task, ids[0], _calling_line(), dialect, observer, self.savepoint, _handled_exceptions()))
         if "flask" in sys.modules:
             _watch_flask()
         if observer is not None:
@@ -95,18 +116,23 @@ class Uncommitted:
         if not isinstance(self.connection, ref):
             self.connection = lambda: None
 
-    def abandon(self) -> None:
-        """Report all jobs, because the connection is gone."""
+    def abandon(self, cause: object = None) -> None:
+        """Report the jobs that `cause` does not excuse, because the connection is gone."""
         if self._pid == os.getpid():  # a forked child ends none of its parent's transactions
-            report(self.calls)
+            report(call for call in self.calls if call.is_accident(cause))
         self.end()
 
     def visible_steps(self) -> Steps[set[str]]:
         """Return the ids of the remembered jobs that the connection sees."""
         return {row[0] for row in (yield "get", {"ids": [call.id for call in self.calls]})}
 
-    def report_among(self, ids: set[str]) -> None:
-        report(call for call in self.calls if call.id in ids)
+    def report_among(self, ids: set[str], cause: object) -> None:
+        report(call for call in self.calls if call.id in ids and call.is_accident(cause))
+
+    def before_commit(self, driver_connection: object) -> None:
+        """Report all jobs if the transaction has failed. Only psycopg and psycopg2 show that without a round trip."""
+        if getattr(getattr(driver_connection, "info", None), "transaction_status", None) == _IN_ERROR:
+            report(self.calls, _FAILED)
 
 
 open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
@@ -119,22 +145,39 @@ def forget(connection: object) -> None:
         transaction.end()
 
 
-def report(calls: Iterable[Enqueue]) -> None:
+def report(calls: Iterable[Enqueue], reason: str = _NO_COMMIT) -> None:
     """Log an error for each line whose jobs were discarded."""
     for call in {(call.task, call.line): call for call in calls}.values():
-        message = (
-            f"job {call.id} ({call.task}), enqueued at {call.line}, was discarded because its transaction ended without a "
-            "commit: commit after the enqueue, or call rollback() if you mean to discard it"
-        )
+        message = f"job {call.id} ({call.task}), enqueued at {call.line}, was discarded because {reason}"
         log.error("%s", message)
         if call.observer is not None:
             call.observer.discarded(message)
 
 
-def is_excused() -> bool:
-    """Return whether a close at this point is meant to discard: it follows an exception, or tears a test down."""
+def close_cause() -> object:
+    """Return what may excuse a close at this point: `DELIBERATE`, the identity of an exception, or `None`."""
+    if tearing_down or _flask_request_failed():
+        return DELIBERATE
     error = sys.exception()
-    return tearing_down or (error is not None and not isinstance(error, GeneratorExit)) or _flask_request_failed()
+    return None if error is None or isinstance(error, GeneratorExit) else _identity(error)
+
+
+def _handled_exceptions() -> tuple[object, ...]:
+    found: list[object] = []
+    error = sys.exception()
+    while error is not None and (identity := _identity(error)) not in found:
+        found.append(identity)
+        error = error.__context__
+    return tuple(found)
+
+
+def _identity(error: BaseException) -> object:
+    """An exception has no weak references, and a strong one would keep its frames' connections open.
+
+    A later exception may get the same address, so this includes where it was caught.
+    """
+    traceback = error.__traceback__
+    return id(error), type(error), traceback and (id(traceback.tb_frame), traceback.tb_lasti)
 
 
 def observe(target: object, overrides: type) -> None:
