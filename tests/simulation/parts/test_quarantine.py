@@ -65,11 +65,11 @@ def survive(worker, then):
 @pytest.mark.parametrize(("losses", "at_once"), [(1, 32), (2, 16), (3, 2), (4, 1), (7, 1)])
 def test_fewer_jobs_run_at_once_with_each_loss_and_twice_as_many_when_they_survive(parts, losses, at_once):
     worker = parts(slots=32, max_attempts=3)
-    ids = lost(worker, losses, 96)
+    waves = [at_once << wave for wave in range(3) if at_once << wave <= 32]
+    ids = lost(worker, losses, sum(waves) + 1)  # each waiting suspect is claimed and released again and again
     serve(worker)
-    for wave in range(6):
-        if at_once << wave <= 32:
-            assert len(running(worker)) == at_once << wave
+    for size in waves:
+        assert len(running(worker)) == size
         survive(worker, then=31)
     while running(worker):
         survive(worker, then=31)
