@@ -14,6 +14,7 @@ from rota.model.jobs import FIELDS, Is, fields, json_keys, row_of_new
 from rota.stores.fallback import check_options
 from rota.stores.redis.records import NUMBERS, STORED
 from rota.stores.shared.chunks import BASIC_FIELDS
+from rota.stores.sql.queries import migrations
 from rota.tasks.current_job import current_job
 from rota.tasks.job_record import job_record
 from rota.testing.contract.fields import sample
@@ -73,3 +74,12 @@ def test_eager_mode_keeps_each_option(name):
 def test_a_store_of_the_first_release_is_refused_each_later_option(name):
     with pytest.raises(NotSupported, match=name):
         check_options(SimpleNamespace(url="custom://"), new(**{name: sample(name)}))
+
+
+@pytest.mark.parametrize("dialect", ["sqlite", "postgres"])
+def test_triggers_carry_each_field_that_the_last_release_does_not_know(dialect):
+    """`CARRIED` in test_unknown_fields.py has an example."""
+    scripts = "".join(text for number, _, text in migrations(dialect) if number > 34)
+    added = set(re.findall(r"alter table rota_history\s+add column (\w+)", scripts))
+    for name in added.intersection(fields(Is.UNFINISHED | Is.FINISHED)):
+        assert f"old.{name} is not null" in scripts, name

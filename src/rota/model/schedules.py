@@ -23,6 +23,8 @@ class StoredSchedule(Struct, frozen=True):
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""
+    unknown: str = ""
+    """The fields that a later release added, as JSON and nested as they were stored. The store writes them back."""
 
     @property
     def key(self) -> ScheduleKey:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from operator import attrgetter, itemgetter
-from typing import assert_never, get_type_hints
+from typing import Any, TypeVar, assert_never, get_args, get_type_hints
 
-from msgspec import Struct, json, msgpack
+from msgspec import Struct, convert, json, msgpack
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -88,6 +88,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     cancelled_by: str | None = None
 
 
+_Record = TypeVar("_Record")
 Texts = list[str] | None
 """A job's out-of-line texts, as a flat list of field numbers and values."""
 
@@ -131,7 +132,7 @@ _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
 _Registered = tuple[
-    str, _Worker, Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str,
+    str, list[Any], Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str,
     tuple[bool, str | None, bool],
 ]  # fmt: skip
 """[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON,
@@ -143,12 +144,14 @@ _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
 _rescued = msgpack.Decoder(tuple[list[_Rescued], Micros | None]).decode
 _promoted = msgpack.Decoder(tuple[int, Micros | None, int, int, int | None, tuple[tuple[str, str], ...]]).decode
-_pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, tuple[Micros, Micros | None, str]]]]).decode
+_pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, list[Any]]]]).decode
+_Pause = tuple[Micros, Micros | None, str]
+"""[paused at, until, by]"""
 _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
-_tasks = msgpack.Decoder(list[tuple[str, _Task, Micros | None, bool, str]]).decode
+_tasks = msgpack.Decoder(list[tuple[str, list[Any], Micros | None, bool, str]]).decode
 _retentions = json.Decoder(dict[str, dict[State, Micros]]).decode
 retention = json.Decoder(dict[State, Micros]).decode
 _encode = msgpack.Encoder().encode
@@ -162,6 +165,11 @@ _MAX_INLINE = 1000
 
 
 _id_groups = itemgetter(slice(8), slice(8, 12), slice(12, 16), slice(16, 20), slice(20, None))
+
+
+def known(values: Sequence[object], kind: type[_Record]) -> _Record:
+    """Convert a stored array to this tuple type, without the values that a later release has appended."""
+    return convert(values[: len(get_args(kind))], kind)
 
 
 def compact_id(id: str) -> str:
@@ -411,7 +419,8 @@ def workers(reply: bytes) -> list[WorkerRow]:
             id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept),
             *steering,
         )
-        for id, values, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering in _workers(reply)
+        for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering in _workers(reply)
+        for values in [known(row, _Worker)]
     ]  # fmt: skip
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 
@@ -444,7 +453,7 @@ def promoted(reply: bytes) -> Promoted:
 def pauses(reply: bytes) -> tuple[Micros, list[PauseRow]]:
     """Return the current time and all pauses, sorted by queue."""
     now, found = _pauses(reply)
-    return now, sorted((PauseRow(queue, *values) for queue, values in found), key=lambda pause: pause.queue)
+    return now, sorted((PauseRow(queue, *known(values, _Pause)) for queue, values in found), key=lambda pause: pause.queue)
 
 
 def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
@@ -456,4 +465,4 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
     found = sorted(_tasks(reply))
-    return [TaskRow(name, *defaults, expires, once, retention(kept)) for name, defaults, expires, once, kept in found]
+    return [TaskRow(name, *known(row, _Task), expires, once, retention(kept)) for name, row, expires, once, kept in found]

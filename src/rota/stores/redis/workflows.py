@@ -20,7 +20,7 @@ from rota.rules.steps import INBOX, POSTED, STREAM, split_name
 from rota.rules.waits import signal_wait
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
-from rota.stores.redis.records import canonical_id, compact_id, encode_job
+from rota.stores.redis.records import canonical_id, compact_id, encode_job, known
 from rota.stores.shared.chunks import chunked
 
 Counters = dict[str, dict[str, int]]
@@ -28,7 +28,7 @@ Counters = dict[str, dict[str, int]]
 ReadLinks = Callable[..., Iterator[Link]]
 """A function like `_read_links`."""
 
-_link = msgpack.Decoder(tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]).decode
+_Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]
 _counters = msgpack.Decoder(list[list[str]]).decode
 _appended = msgpack.Decoder(Appended).decode
 _signalled = msgpack.Decoder(tuple[bool, State | None]).decode
@@ -270,7 +270,7 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         assert isinstance(found, list)
         for (name, n), packed in zip(batch, found, strict=True):
             if packed is not None:
-                parent, strict, output, outcome, result, reason = _link(packed)
+                parent, strict, output, outcome, result, reason = known(msgpack.decode(packed), _Link)
                 if isinstance(result, tuple):
                     shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
                     result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")

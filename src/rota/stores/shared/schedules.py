@@ -6,14 +6,18 @@ import logging
 import os
 from collections.abc import Iterable
 from functools import lru_cache
+from typing import Any
 
 import msgspec
 from msgspec.structs import replace
 
-from rota.model import StoredSchedule
+from rota.model import NewJob, ScheduleRow, StoredSchedule
 
 log = logging.getLogger("rota")
 _decode = msgspec.json.Decoder(StoredSchedule).decode
+_members = msgspec.json.Decoder(dict[str, Any]).decode
+_FIELDS = frozenset(StoredSchedule.__struct_fields__)
+_PARTS = {"state": frozenset(ScheduleRow.__struct_fields__), "job": frozenset(NewJob.__struct_fields__)}
 
 
 def revised(schedule: StoredSchedule) -> StoredSchedule:
@@ -22,7 +26,10 @@ def revised(schedule: StoredSchedule) -> StoredSchedule:
 
 
 def encode(schedule: StoredSchedule) -> str:
-    return msgspec.json.encode(schedule).decode()
+    record = msgspec.to_builtins(schedule)
+    for name, value in _members(record.pop("unknown") or "{}").items():
+        record[name] = record[name] | value if name in _PARTS else value
+    return msgspec.json.encode(record).decode()
 
 
 def decode_all(texts: Iterable[str | bytes]) -> list[StoredSchedule]:
@@ -30,10 +37,18 @@ def decode_all(texts: Iterable[str | bytes]) -> list[StoredSchedule]:
     found = []
     for text in texts:
         try:
-            found.append(_decode(text))
+            found.append(replace(_decode(text), unknown=_unknown(_members(text))))
         except (msgspec.MsgspecError, ValueError):
             _warn_once(repr(text[:200]))
     return found
+
+
+def _unknown(record: dict[str, Any]) -> str:
+    unknown = {name: record[name] for name in record.keys() - _FIELDS}
+    for part, known in _PARTS.items():
+        if names := record[part].keys() - known:
+            unknown[part] = {name: record[part][name] for name in names}
+    return msgspec.json.encode(unknown, order="sorted").decode() if unknown else ""
 
 
 @lru_cache(100)

@@ -6,7 +6,10 @@ if input[3] then require_version(input[3]) end
 local key = tasks_key()
 for _, task in ipairs(input[2]) do
   local name, queue, priority, max_attempts, expires, at_most_once, retention = unpack(task, 1, 7)
-  call('HSET', key, name, record(queue, priority, max_attempts))
+  local found = call('HGET', key, name)
+  local defaults = found and cmsgpack.unpack(found) or {}
+  defaults[1], defaults[2], defaults[3] = queue, priority, max_attempts
+  call('HSET', key, name, whole_record(defaults, 3))
   if expires then call('HSET', TASK_EXPIRY, name, pack(expires)) else call('HDEL', TASK_EXPIRY, name) end
   call(at_most_once and 'SADD' or 'SREM', ONCE_TASKS, name)
   if retention then call('HSET', TASK_RETENTION, name, retention) else call('HDEL', TASK_RETENTION, name) end

@@ -7,6 +7,6 @@ local packed = call('HGET', WORKERS, worker)
 if packed then
   local row = cmsgpack.unpack(packed)
   row[QUEUES] = {}
-  call('HSET', WORKERS, worker, record(unpack(row, 1, WORKER_FIELDS)))
+  call('HSET', WORKERS, worker, whole_record(row, WORKER_FIELDS))
 end
 return done(pack(nil))

@@ -85,6 +85,9 @@ local function record(...)
   return array(select('#', ...)) .. pack(...)
 end
 
+-- Pack a table as an array of at least `known` values. Those after them, which a later release added, are kept.
+local function whole_record(values, known) return record(unpack(values, 1, math.max(known, table.maxn(values)))) end
+
 -- Join packed values into an array.
 local function list(packed)
   return array(#packed) .. table.concat(packed)

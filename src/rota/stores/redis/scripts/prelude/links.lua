@@ -69,7 +69,7 @@ function Links.load(id, field)
   return packed and cmsgpack.unpack(packed)
 end
 
-function Links.save(id, field, link) call('HSET', Links.key(id), field, record(unpack(link, 1, LINK_REASON))) end
+function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
 
 -- Return whether a job has each of these links, as [name, n, outcome, digest]. Without a digest, any result will do.
 function Links.has_all(id, job, known)

@@ -3,13 +3,15 @@ local SCHEDULES = base .. ':schedules'
 
 local function schedule_field(schedule) return schedule.task .. '\0' .. schedule.name end
 
--- Replace a schedule if it still equals `expected` (nil for none). Returns whether it did.
+-- Overwrite the fields of a schedule if it still equals `expected` (nil for none). Returns whether it did.
 local function swap_schedule(expected, wanted)
   local found = call('HGET', SCHEDULES, schedule_field(wanted))
   local current = found and cmsgpack.unpack(found) or {}
   expected = expected or {}
   if current.cron ~= expected.cron or current.zone ~= expected.zone or current.next_at ~= expected.next_at then return false end
-  call('HSET', SCHEDULES, schedule_field(wanted), pack(wanted))
+  current.last_at = nil -- the one field that `wanted` may lack, since a table holds no nil
+  for name, value in pairs(wanted) do current[name] = value end
+  call('HSET', SCHEDULES, schedule_field(wanted), pack(current))
   return true
 end
 
