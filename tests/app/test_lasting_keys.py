@@ -108,13 +108,11 @@ def test_a_schedule_skips_its_runs_while_its_key_lasts(clocked: Rota, clock: Clo
     assert counts == [0, 1, 1, 1, 2, 2]
 
 
-@pytest.mark.all_stores
+@pytest.mark.parametrize("store_url", ["redis"], indirect=True)
 def test_only_a_stored_schedule_shuts_out_older_workers(clocked: Rota) -> None:
     def is_raised() -> bool:
         store: Any = clocked.store
-        if hasattr(store, "_client"):
-            return int(store._client.send(b"HGET", store._client.key("version"), b"needs")) >= LASTING_KEYS.layout
-        return bool(store._database.read("needs", {})[0][0] >= LASTING_KEYS.schema)
+        return int(store._client.send(b"HGET", store._client.key("version"), b"needs")) >= LASTING_KEYS.layout
 
     once = declare(clocked)[0].using(**ONCE)
     once.enqueue(1)

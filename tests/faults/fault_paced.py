@@ -1,4 +1,4 @@
-"""A worker whose tasks log their real start and end times. It runs on this version and on the first release."""
+"""A worker whose tasks log their real start and end times. It runs on this version and on the last release."""
 
 import asyncio
 import os

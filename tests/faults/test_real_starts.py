@@ -15,7 +15,7 @@ from zipfile import ZipFile
 import pytest
 from fleet import Fleet, Program
 
-from released import HERE
+from released import HERE, RELEASES
 from rota import Rota
 from support.workers import eventually, grown
 
@@ -39,12 +39,12 @@ def events(fleet: Fleet, *names: str, by: Program | None = None) -> list[tuple[f
 
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
-    with ZipFile(HERE / "wheels" / "b9f8489" / "rota-0.1.0-py3-none-any.whl") as wheel:
+    with ZipFile(*(HERE / "wheels" / RELEASES[-1]).glob("*.whl")) as wheel:
         wheel.extractall(tmp_path / "release")
     return tmp_path / "release"
 
 
-def test_workers_of_the_first_release_share_a_rate_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
+def test_workers_of_the_last_release_share_a_rate_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
     """A slow machine only makes starts later, so the bound needs no margin."""
     old = fleet.program("fault_paced", "rate", "60", packages=[release])
     app.named("paced").enqueue_many([()] * 20)
@@ -60,7 +60,7 @@ def test_workers_of_the_first_release_share_a_rate_with_new_ones(app: Rota, flee
     assert [number for number, (at, _) in enumerate(events(fleet, "start")[20:]) if at < due + number / RATE] == []
 
 
-def test_workers_of_the_first_release_share_a_concurrency_limit_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
+def test_workers_of_the_last_release_share_a_concurrency_limit_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
     app.named("narrow").enqueue_many([()] * 10_000)
     old = fleet.program("fault_paced", "concurrency", "60", packages=[release])
     eventually(lambda: len(events(fleet, "enter", by=old)) >= 20, within=60)

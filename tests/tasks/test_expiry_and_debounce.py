@@ -184,7 +184,6 @@ def test_both_options_join_the_callers_transaction(shared_url: str, request: pyt
         connection.commit()
         shop.app.drain()
         assert shop.ran == [5]
-        assert shop.app.store._database.read("needs", {})[0][0] == 14  # type: ignore[attr-defined]
 
 
 def test_both_options_survive_a_move(urls: tuple[str, str], clock: Clock) -> None:

@@ -16,7 +16,6 @@ from dashboard.shop import client_of, text
 from rota import Blueprint, ConfigError, Rota, Snooze, State, current_job
 from rota.cli.commands.jobs.list import jobs
 from rota.errors import StoreUnavailable
-from rota.stores.base.gates import TASK_VERSIONS, WORKFLOWS
 from rota.testing import Clock, drain_through, fake_job
 from rota.testing.contract.helpers import worker_row
 from support.stores import kinds, ready_url
@@ -269,10 +268,3 @@ def test_a_version_is_a_whole_number(app: Rota, version: Any) -> None:
 def test_a_batch_takes_no_version(app: Rota) -> None:
     with pytest.raises(ConfigError, match="a batch has no steps"):
         app.batch(size=2, wait=1, version=2)  # type: ignore[call-arg]
-
-
-@ON_SQLITE
-def test_only_a_version_above_1_shuts_out_older_workers(deploy: Deploy) -> None:
-    for version, gate in ((1, WORKFLOWS), (2, TASK_VERSIONS)):
-        begun(app := deploy(version))
-        assert app.store._database.read("needs", {})[0][0] == gate.schema  # type: ignore[attr-defined]

@@ -17,11 +17,9 @@ from rota.model.workflows import Message, Posted
 from rota.rules.messages import NO_MESSAGES, check_message_name, inbox_name, message_refused, posted_name
 from rota.rules.options import check_name
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import SIGNALS, Gate
 from rota.stores.fallback import extended
 from rota.stores.sql.messages import post_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import araise_before, raise_before
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
@@ -50,9 +48,7 @@ class Post:
         adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                return self._result(
-                    run_steps(store, adapter, self._steps(adapter.system, raise_before(store, adapter, SIGNALS)))
-                )
+                return self._result(run_steps(store, adapter, self._steps(adapter.system)))
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -73,7 +69,7 @@ class Post:
         adapter = async_adapter(self._connection, "post")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
-            steps = self._steps(adapter.system, await araise_before(store, adapter, SIGNALS))
+            steps = self._steps(adapter.system)
             return self._result(await arun_steps(store, adapter, steps))
 
     def _send_to(self, job: str) -> bool:
@@ -83,9 +79,9 @@ class Post:
     def _send_alone(self) -> bool:
         return self._result(extended(self._client.app.store).post(self._message, self._client.app.now()))
 
-    def _steps(self, system: str, raised: Gate | None) -> Steps[Posted]:
+    def _steps(self, system: str) -> Steps[Posted]:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
-        return post_steps(self._message, self._client.app.now(), may_lock=system == "sqlite", gate=raised is None)
+        return post_steps(self._message, self._client.app.now(), may_lock=system == "sqlite")
 
     def _result(self, posted: Posted) -> bool:
         match posted:

@@ -16,11 +16,10 @@ from rota.rules.options import check_flag, check_name
 from rota.rules.steps import wait_name
 from rota.stores.base import WorkflowStore
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import SIGNALS, Gate
 from rota.stores.fallback import extended
 from rota.stores.sql.signals import early_bytes_steps, signal_steps, wait_links_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import DeferredInsert, araise_before, raise_before
+from rota.stores.transactions.enqueue import DeferredInsert
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
@@ -56,7 +55,7 @@ class Signal:
         adapter, store = sync_adapter(self._connection, "signal"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                return run_steps(store, adapter, self._steps(adapter.system, raise_before(store, adapter, SIGNALS)))
+                return run_steps(store, adapter, self._steps(adapter.system))
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -85,7 +84,7 @@ class Signal:
         adapter = async_adapter(self._connection, "signal")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
-            return await arun_steps(store, adapter, self._steps(adapter.system, await araise_before(store, adapter, SIGNALS)))
+            return await arun_steps(store, adapter, self._steps(adapter.system))
 
     def _send_to(self, job: str) -> bool:
         self._job = job
@@ -108,13 +107,13 @@ class Signal:
     def _has_begun(self, store: WorkflowStore, wait: str) -> bool:
         return any(link.n == 0 for link in store.links(self._job, 1, wait))
 
-    def _steps(self, system: str, raised: Gate | None) -> Steps[bool]:
+    def _steps(self, system: str) -> Steps[bool]:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
         now, may_lock, timeouts = self._client.app.now(), system == "sqlite", 0
         while True:
             wait = wait_name(self._name, timeouts)
             self._check_size((yield from early_bytes_steps(self._job, wait)))
-            steps = signal_steps(self._job, wait, self._value, now, may_lock=may_lock, gate=raised is None, keep=self._keep)
+            steps = signal_steps(self._job, wait, self._value, now, may_lock=may_lock, keep=self._keep)
             if (yield from steps):
                 return not timeouts or 0 in (yield from wait_links_steps(self._job, wait))
             if earlier := (yield from wait_links_steps(self._job, wait)).get(1):

@@ -72,7 +72,6 @@ def test_the_job_equals_one_that_python_enqueues_by_name(app, url, db, declared)
             with working(worker_app):
                 eventually(lambda: app.store.declared("t"))
     sql = app.get(enqueue(db, "'t'")).row
-    assert db.execute("select max(needs) >= 14 from rota_migrations").fetchone() == (declared,)
     python = app.send("t").row
     shift = sql.created_at - python.created_at
     expires_at = python.expires_at and python.expires_at + shift

@@ -72,3 +72,12 @@ def test_a_worker_that_is_shut_out_is_handed_no_job_although_it_has_a_lease(stor
     with open_channel(store) as channel, closing(Wakeup()) as wakeup:
         channel.wait(0.01, wakeup, ClaimRequest(worker, ("default",), 1))
         assert state(store, queued(store)) is State.QUEUED
+
+
+@pytest.mark.parametrize("meets", [lambda store, _: join(store), lambda store, own: store.beat(own, [])])
+def test_a_worker_shuts_out_those_before_the_last_release(store, client, base, meets):
+    own, older = join(store), join(store)
+    client.hset(f"{base}:worker_versions", older, gates.LAST_RELEASE.layout - 1)
+    meets(store, own)
+    assert int(client.hget(f"{base}:version", "needs")) == gates.LAST_RELEASE.layout
+    assert {each.id for each in store.workers()} & {own, older} == {own}

@@ -12,7 +12,6 @@ import psycopg
 import pytest
 
 from rota import Rota, StoreUnavailable
-from rota.stores.base.gates import EXPIRY
 from support.app_helpers import joined
 from support.effects import conninfo_of
 from support.pgbouncer import bouncing
@@ -116,4 +115,3 @@ def test_the_first_enqueue_of_a_process_needs_no_second_connection(
                 own.execute("select 1")
                 task.using(connection=own).enqueue()
     assert len(app.jobs()) == 1
-    assert app.store._database.read("needs", {})[0][0] >= EXPIRY.schema  # type: ignore[attr-defined]

@@ -1,4 +1,4 @@
-"""Version gates: features whose first use shuts out the workers that would ignore them."""
+"""Version gates, which shut out older workers: those before the last release, and those that would ignore a feature."""
 
 from __future__ import annotations
 
@@ -14,8 +14,13 @@ class Gate(Struct, frozen=True):
     """A version of the Redis layout."""
 
 
+LAST_RELEASE = Gate(schema=34, layout=7)
+"""0.3.0, whose workers are the oldest that may run beside these.
+
+SQL raises it in a migration, and Redis when a worker meets an older one.
+The gates below therefore matter only to Redis and custom stores.
+"""
 EXPIRY = Gate(schema=14, layout=2)
-WORKFLOWS = Gate(schema=16, layout=3)
 AT_MOST_ONCE = Gate(schema=17, layout=4)
 SIGNALS = Gate(schema=24, layout=5)
 """Signals, streams, gathers that can end early, and sequences that halt."""

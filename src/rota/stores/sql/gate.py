@@ -5,15 +5,19 @@ from __future__ import annotations
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import Gate
 
-_TROUBLE = "it is too old for a feature that the store now uses: install a newer Rota there"
+_TROUBLE = "it is too old for this store: install a newer Rota there"
 
 
 def require_steps(gate: Gate) -> Steps[None]:
     """Yield the queries of `ExtendedStore.require`. After the first use of a feature they are a single read."""
     [[needs]] = yield "needs", {}
-    if needs >= gate.schema:
-        return
-    yield "record_needs", {"needs": gate.schema}
+    if needs < gate.schema:
+        yield "record_needs", {"needs": gate.schema}
+        yield from shut_out_steps(gate)
+
+
+def shut_out_steps(gate: Gate) -> Steps[None]:
+    """Keep the registered workers that are too old from claiming before their next heartbeat tells them."""
     # Renaming waits for claims in progress, so only a second statement sees which workers have jobs.
     if (yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE}):
         yield "expire_outdated", {}

@@ -9,14 +9,12 @@ from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, FAIR_SHARE, Gate
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import lasting_keys, rows
 from rota.stores.sql.batches import insert_one_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.debounce import replace_steps
-from rota.stores.sql.gate import require_steps
 from rota.stores.sql.links import Linker
 
 
@@ -53,7 +51,7 @@ def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[I
 
 def add_detached(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Like `add`, for jobs from the caller's own `Linker`."""
-    return run_steps(run, _add_with_options(jobs, now, lock=False, gate=True))
+    return run_steps(run, _add_with_options(jobs, now, lock=False))
 
 
 def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
@@ -61,11 +59,11 @@ def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> lis
     return run_steps(run, resolve_skipped_steps(jobs, now))
 
 
-def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | None = None) -> Steps[list[Inserted]]:
+def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
     """Insert all jobs or none inside the caller's transaction, which may commit even if this raises.
 
     A waiting job that is joined through a `key_waiting` key cannot be claimed until that transaction ends, so it sees the
-    transaction's changes. `raised` is the gate that the caller has already raised, if any.
+    transaction's changes.
     """
     chunks = chunked(jobs)
     first = next(chunks, [])
@@ -76,15 +74,15 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | N
         return all_inserted(first) if (yield call) else (yield from resolve_skipped_steps(first, now, lock=True))
     linker = Linker(now)
     if second is None and not any(map(is_linked, first)):
-        inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now, raised is None)
+        inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now)
         yield from linker.steps(inserted, callers=True)
         return inserted
     yield "mark", {}
     try:
         results: list[Inserted] = []
         for chunk in chain([first, second or []], chunks):
-            results += yield from _insert_chunk_steps(list(linker.detach(chunk)), now, raised is None)
-        yield from linker.steps(results, callers=True, raised=raised)
+            results += yield from _insert_chunk_steps(list(linker.detach(chunk)), now)
+        yield from linker.steps(results, callers=True)
     except Exception:
         yield "back_to_mark", {}
         raise
@@ -92,23 +90,23 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None, *, raised: Gate | N
     return results
 
 
-def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None, gate: bool) -> Steps[list[Inserted]]:
+def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
     if len(jobs) == 1 and not has_options(jobs[0]):
         added = yield "insert_one", rows.job_params(jobs[0], now)
         return [Inserted(jobs[0].id)] if added else (yield from resolve_skipped_steps(jobs, now, lock=True))
     ordered = sorted(jobs, key=key_order)
-    return restore_order(jobs, ordered, (yield from _add_with_options(ordered, now, lock=True, gate=gate))) if jobs else []
+    return restore_order(jobs, ordered, (yield from _add_with_options(ordered, now, lock=True))) if jobs else []
 
 
-def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool, gate: bool) -> Steps[list[Inserted]]:
+def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool) -> Steps[list[Inserted]]:
     if not any(map(has_options, jobs)):
         return (yield from add_steps(jobs, now, lock=lock))
     if any(job.key_for is not None for job in jobs):
-        return (yield from lasting_keys.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock, gate)))
-    return (yield from _add_in_groups(jobs, now, lock, gate))
+        return (yield from lasting_keys.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock)))
+    return (yield from _add_in_groups(jobs, now, lock))
 
 
-def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool, gate: bool) -> Steps[list[Inserted]]:
+def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> Steps[list[Inserted]]:
     results: list[Inserted] = []
     for debounced, group in groupby(jobs, lambda job: job.replace and (job.task, job.key)):
         first, *rest = group
@@ -119,11 +117,6 @@ def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool, gate:
         if rest:  # only the last of consecutive calls leaves a trace
             last = yield from _debounce(rest[-1], len(rest), now, lock)
             results += [Inserted(last.id, existed=True)] * len(rest)
-    # Last, because on SQLite a transaction that reads before it writes fails if another has written in between.
-    if gate and any(job.fair is not None for job in jobs):
-        yield from require_steps(FAIR_SHARE)
-    elif gate and any(job.expiring for job in jobs):
-        yield from require_steps(EXPIRY)
     return results
 
 

@@ -17,11 +17,9 @@ from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
 from rota.rules.steps import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
 from rota.stores.base.dialect import Steps, postgres_state
-from rota.stores.base.gates import SIGNALS, WORKFLOWS, Gate
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches import NewItems
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.gate import require_steps
 from rota.stores.sql.rows import as_json
 
 T = TypeVar("T")
@@ -72,16 +70,13 @@ class Linker:
         run_steps(run, self.steps(results, callers=False))
         return results
 
-    def steps(self, results: Sequence[Inserted], *, callers: bool, raised: Gate | None = None) -> Steps[None]:
+    def steps(self, results: Sequence[Inserted], *, callers: bool) -> Steps[None]:
         """Link the jobs that were added. `results` are in the order of the call. If this raises, roll the insert back."""
         if self._linked:
-            yield from self._link_steps(results, callers, raised)
+            yield from self._link_steps(results, callers)
         yield from self._items.start_steps(results)
 
-    def _link_steps(self, results: Sequence[Inserted], callers: bool, raised: Gate | None) -> Steps[None]:
-        gate = SIGNALS if self._halting else WORKFLOWS
-        if raised is None or raised.schema < gate.schema:
-            yield from require_steps(gate)
+    def _link_steps(self, results: Sequence[Inserted], callers: bool) -> Steps[None]:
         order: dict[str, int] = {}
         for result in results:
             if not result.existed:

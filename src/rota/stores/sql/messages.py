@@ -10,13 +10,11 @@ from rota.model.workflows import Appended, Message, Posted
 from rota.rules.messages import MESSAGE_SIZE, message_refused, posted_name
 from rota.rules.steps import split_name
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import SIGNALS
 from rota.stores.sql.database import Run
-from rota.stores.sql.gate import require_steps
 from rota.stores.sql.workflows import refusal
 
 
-def post_steps(message: Message, now: Micros | None, *, may_lock: bool, gate: bool = True) -> Steps[Posted]:
+def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
     """`ExtendedStore.post`. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
     job, inbox = message.job, {"job_id": message.job, "name": message.inbox}
     posted = {"job_id": job, "name": message.posted, "result": None}
@@ -32,8 +30,6 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool, gate: bo
     if message.posted is not None and not (yield "keep_signal", posted):
         return Posted.DUPLICATE
     [(number,)] = yield "insert_message", inbox | {"result": message.value}
-    if gate:
-        yield from require_steps(SIGNALS)
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_message", inbox | {"number": number}

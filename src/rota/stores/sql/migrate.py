@@ -13,8 +13,10 @@ from typing import NamedTuple
 
 from rota.errors import SchemaMismatch
 from rota.model import Migration
+from rota.stores.base.gates import LAST_RELEASE
 from rota.stores.sql import queries
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.gate import shut_out_steps
 
 log = logging.getLogger("rota")
 
@@ -130,6 +132,8 @@ def compatibility(name: str, text: str) -> tuple[bool, str]:
     """Return whether older processes can keep running after this migration, and the remark in its first line."""
     header = _COMPATIBILITY.match(text)
     assert header is not None, f"the first line of {name} does not state whether older processes can keep running"
+    if name.startswith(f"{LAST_RELEASE.schema:04}_"):
+        return False, "only those of the last release can run beside this one"
     return header["effect"] == "go on", header["remark"] or ""
 
 
@@ -207,6 +211,7 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     for index in () if found else concurrent_indexes(dialect):
         script(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
+    run_steps(run, shut_out_steps(LAST_RELEASE))
     return ran
 
 

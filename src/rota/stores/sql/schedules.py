@@ -19,10 +19,8 @@ from rota.model import (
     StoredSchedule,
 )
 from rota.stores.base.dialect import Call, Params, Steps
-from rota.stores.base.gates import LASTING_KEYS
 from rota.stores.shared.schedules import decode_all, encode, revised
 from rota.stores.sql.database import Database, Run, run_steps
-from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import add, key_order
 from rota.stores.sql.rows import as_json
 
@@ -81,8 +79,6 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
             yield "update_stored_schedule", _columns(revised(after.stored))
         elif after.declared == before.declared:
             return False
-        if after.stored is not None and after.stored.job.key_for is not None:
-            yield from require_steps(LASTING_KEYS)
         yield "notify_enqueued", {}
         return True
 
@@ -126,8 +122,6 @@ def load_stored(database: Database, lock_id: str, schedules: Sequence[StoredSche
         for columns in map(_columns, schedules):
             if not run("add_stored_schedule", columns):
                 run("update_stored_schedule", columns)
-        if any(each.job.key_for is not None for each in schedules):
-            run_steps(run, require_steps(LASTING_KEYS))
 
     database.under_transfer_lock(lock_id, write)
 

@@ -13,9 +13,7 @@ from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.steps import ERROR, REJECTED, SIGNAL, stored_name, wait_mark
 from rota.rules.waits import signal_wait
 from rota.stores.base.dialect import Call, Steps
-from rota.stores.base.gates import SIGNALS
-from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.gate import require_steps
+from rota.stores.sql.database import Run
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.workflows import claim_params, refusal
 
@@ -23,21 +21,17 @@ _FIRST_COUNTED, _MAX_COUNTED = 1_000, 1_000_000
 """The first and the last bound up to which scheduled jobs and links are counted, to find out which are fewer."""
 
 
-def signal_steps(
-    job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, gate: bool = True, keep: bool = False
-) -> Steps[bool]:
+def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
     """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
     while not (yield "insert_signal", {"ids": [job], "name": name, "result": value}):
         state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
         if keep and state in KEEPS_SIGNALS:
             if any(State(locked) in KEEPS_SIGNALS for _, locked in (yield "lock_finished", {"ids": [job]})):
-                return (yield from _keep_steps(job, name, value, gate=gate))
+                return (yield from _keep_steps(job, name, value))
         elif state is None or state.final:
             raise signal_refused(job, state)
         elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
             return False
-    if gate:
-        yield from require_steps(SIGNALS)
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_signal", {"job_id": job, "name": name}
@@ -56,15 +50,12 @@ def wait_links_steps(job: str, name: str) -> Steps[dict[int, State]]:
     return {n: State(outcome) for n, outcome in (yield "wait_links", {"job_id": job, "name": name})}
 
 
-def _keep_steps(job: str, name: str, value: str, *, gate: bool) -> Steps[bool]:
+def _keep_steps(job: str, name: str, value: str) -> Steps[bool]:
     """Store a signal to a finished job, whose lock makes a retry wait for the commit."""
     rejected, caught = wait_mark(name, REJECTED), wait_mark(name, ERROR)
     yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": caught}
     yield "delete_named", {"job_id": job, "names": [rejected]}
-    stored = bool((yield "keep_signal", {"job_id": job, "name": name, "result": value}))
-    if stored and gate:
-        yield from require_steps(SIGNALS)
-    return stored
+    return bool((yield "keep_signal", {"job_id": job, "name": name, "result": value}))
 
 
 def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link]) -> Appended:
@@ -72,7 +63,6 @@ def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]
         return refused
     run("mark_steps", claim_params(worker, job, claim))
     run(*add_links_call(job, links))
-    run_steps(run, require_steps(SIGNALS))  # after the links, as in `signal_steps`, or the two could deadlock
     if run("may_announce", {"table": "rota_watches"}):  # otherwise readers find the items by polling
         run("announce_items", {"job_id": job})
     return Appended.SAVED

@@ -80,7 +80,7 @@ from rota.rules.messages import inbox_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
 from rota.stores.base.extended import LockedJob
-from rota.stores.base.gates import AT_MOST_ONCE, KEY_SIZES, TASK_RETENTION, TASK_VERSIONS, Gate
+from rota.stores.base.gates import Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
@@ -185,8 +185,6 @@ class SqlStore:
             ("declare", asdict(task) | {"retention": rows.as_json(task.retention) if task.retention else None})
             for task in sorted(tasks, key=lambda task: task.name)  # sorted, so that concurrent calls cannot deadlock
         ]
-        if any(task.retention for task in tasks):
-            self.require(TASK_RETENTION)
         if calls:
             self._database.send(calls)
 
@@ -272,11 +270,9 @@ class SqlStore:
         call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
         if once := [start.id for start in starts if start.at_most_once]:
             unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
-            owned, [[needs]], gathers = self._database.send([call, ("needs", {}), unmarked])
+            owned, gathers = self._database.send([call, unmarked])
             if gathers:
                 self._database.transaction(lambda run: workflows.mark_gathers(run, gathers))
-            if owned and needs < AT_MOST_ONCE.schema:
-                self._database.transaction(lambda run: run_steps(run, require_steps(AT_MOST_ONCE)))
         else:
             [owned] = self._database.send([call], durable=False)
         results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
@@ -328,8 +324,6 @@ class SqlStore:
         return {name: read_size(size) for name, size in self._database.read("overrides", {})}
 
     def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
-        if any(each.size for each in sizes):
-            self.require(KEY_SIZES)
         cleared: list[Call] = [("clear_key_size", {"name": each.name, "key": each.key}) for each in sizes if not each.size]
         self._database.send([("set_key_sizes", {"entries": rows.as_json(sizes)}), *cleared])
         partitions = [(each.name, key) for each in sizes for key in spellings(each.key)]
@@ -654,8 +648,7 @@ class SqlStore:
         return self._database.transaction(lambda run: workflows.pin_version(run, worker, job, claim, version))
 
     def version_counts(self) -> list[VersionCount]:
-        [[needs]] = self._database.read("needs", {})
-        found = self._database.read("version_counts", {}) if needs >= TASK_VERSIONS.schema else []
+        found = self._database.read("version_counts", {})
         return [VersionCount(queue, task, version, jobs, rows.number(due), id) for queue, task, version, jobs, due, id in found]
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:

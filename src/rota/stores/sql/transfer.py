@@ -9,12 +9,10 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
 from rota.model.logs import LogRow
-from rota.rules.dependencies import parent_ids, uncounted, uses_signals
+from rota.rules.dependencies import parent_ids, uncounted
 from rota.stores.base.dialect import Params, Row
-from rota.stores.base.gates import AT_MOST_ONCE, EXPIRY, FAIR_SHARE, SIGNALS, TASK_VERSIONS, WORKFLOWS
 from rota.stores.sql import rows
-from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.gate import require_steps
+from rota.stores.sql.database import Run
 from rota.stores.sql.links import batches
 from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sql.workflows import kept_outcome, link
@@ -88,14 +86,6 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     _restore_partitions(run, unfinished, now)
     for start in (exported.start for exported in unfinished if exported.start is not None):
         run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})
-        if start.at_most_once:
-            run_steps(run, require_steps(AT_MOST_ONCE))
-    if any(exported.job.expires_at is not None for exported in unfinished):
-        run_steps(run, require_steps(EXPIRY))
-    if any(exported.job.fair is not None for exported in new.values()):
-        run_steps(run, require_steps(FAIR_SHARE))
-    if any(exported.job.version is not None for exported in new.values()):
-        run_steps(run, require_steps(TASK_VERSIONS))
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
         for batch in batches([entry for exported in linked for entry in _links(exported)]):
             run("load_links", {"entries": as_json(batch)})
@@ -103,7 +93,6 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
             fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
             run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
         run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
-        run_steps(run, require_steps(SIGNALS if any(map(uses_signals, linked)) else WORKFLOWS))
     return len(new)
 
 

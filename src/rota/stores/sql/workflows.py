@@ -10,11 +10,9 @@ from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
-from rota.stores.base.gates import TASK_VERSIONS, WORKFLOWS
 from rota.stores.base.journal import has_links
 from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Run, Send, run_steps
-from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import add
 from rota.stores.sql.links import link_children
 
@@ -23,7 +21,7 @@ def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[
     """Save a new step without children in one round trip. If this returns false, `save_step` has to decide."""
     if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
         return False
-    params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result, "needs": WORKFLOWS.schema}
+    params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result}
     params |= {"known_name": known[0].name if known else None, "known_n": known[0].n if known else 0}
     _, inserted, _ = send([("lock_claim", params), ("insert_claimed_step", params), ("mark_saved_step", params)])
     return bool(inserted)
@@ -69,7 +67,6 @@ def _named(run: Run, job: str, limit: int, name: str, after: tuple[str, int] | N
 def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
     if not (found := run("pin_version", {**claim_params(worker, job, claim), "job_version": version})):
         return None
-    run_steps(run, require_steps(TASK_VERSIONS))
     return int(found[0][0])
 
 
@@ -127,7 +124,6 @@ def kept_outcome(row: Row) -> KeptOutcome:
 
 def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
     yield "mark_steps", claim_params(worker, job, claim)
-    yield from require_steps(WORKFLOWS)
 
 
 def claim_params(worker: str, job: str, claim: int) -> Params:

@@ -172,12 +172,11 @@ on conflict do nothing
 returning 1
 
 -- name: insert_claimed_step
--- Like `insert_step`, if this claim is current, the store needs this schema version already, and any known link has succeeded.
+-- Like `insert_step`, if this claim is current and any known link has succeeded.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
 select id, :name, 0, false, false, 'counted', 'succeeded', :result, {next_position}
 from rota_jobs
 where id = :job_id and worker = :worker and claim = :number
-  and (select needs from rota_migrations order by version desc limit 1) >= :needs
   and (:known_name is null
        or (select outcome from rota_links where job = :job_id and name = :known_name and n = :known_n) = 'succeeded')
 on conflict do nothing

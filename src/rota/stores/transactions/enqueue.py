@@ -3,26 +3,21 @@
 from __future__ import annotations
 
 import logging
-import threading
 from collections.abc import Awaitable, Callable, Iterable
-from contextlib import suppress
-from functools import partial
 from itertools import repeat
 from typing import Any
 
 from rota._utils.clock import Micros
 from rota.codec.failures import kind_and_message
-from rota.errors import NotSupported, StoreError
+from rota.errors import NotSupported
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.base.gates import EXPIRY, FAIR_SHARE, SIGNALS, WORKFLOWS, Gate
 from rota.stores.fallback import check_options, extended
-from rota.stores.shared.chunks import is_linked, peek
+from rota.stores.shared.chunks import peek
 from rota.stores.sql import rows
 from rota.stores.sql.insert import insert_steps
 from rota.stores.transactions import (
-    AsyncConnectionAdapter,
     ConnectionAdapter,
     WrongDatabase,
     arun_steps,
@@ -35,8 +30,6 @@ from rota.stores.transactions.uncommitted import Observer, Uncommitted
 
 log = logging.getLogger("rota")
 _MAX_LOGGED_JOBS = 20
-_GATE_TIMEOUT = 1.0
-"""Seconds to wait for the store's own connection before the caller's transaction raises a gate."""
 
 
 def insert(
@@ -77,8 +70,7 @@ def insert_through(
 ) -> list[Inserted]:
     """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
     with connection_lock(adapter.native):
-        gate = raise_before(store, adapter, _gate_for(first, jobs))
-        inserted = run_steps(store, adapter, insert_steps(jobs, now(), raised=gate))
+        inserted = run_steps(store, adapter, insert_steps(jobs, now()))
         _remember(adapter.follow(in_test=observer is not None), store, first, jobs, inserted, observer)
         return inserted
 
@@ -131,8 +123,7 @@ async def ainsert(
     if first is not None:
         check_options(opened, first)
     async with aconnection_lock(adapter.native):
-        gate = await araise_before(opened, adapter, _gate_for(first, jobs))
-        inserted = await arun_steps(opened, adapter, insert_steps(jobs, now(), raised=gate))
+        inserted = await arun_steps(opened, adapter, insert_steps(jobs, now()))
         _remember(await adapter.afollow(in_test=observer is not None), opened, first, jobs, inserted, observer)
         return inserted
 
@@ -163,72 +154,9 @@ def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
     return [rows.task(row) for row in (yield "declared", {"name": name})]
 
 
-def raise_before(store: Store, adapter: ConnectionAdapter, gate: Gate | None) -> Gate | None:
-    """Raise a gate outside the caller's transaction and return it, or return `None` if that transaction has to raise it.
-
-    It has to on SQLite, where it may hold the only write lock.
-    """
-    if gate is None or adapter.system != "postgresql":
-        return None
-    raised, may_raise = run_steps(store, adapter, _gate_steps(store, gate))
-    return gate if raised or _raise_gate(store, gate, may_raise) else None
-
-
-async def araise_before(store: Store, adapter: AsyncConnectionAdapter, gate: Gate | None) -> Gate | None:
-    if gate is None or adapter.system != "postgresql":
-        return None
-    from asyncio import to_thread
-
-    raised, may_raise = await arun_steps(store, adapter, _gate_steps(store, gate))
-    return gate if raised or await to_thread(_raise_gate, store, gate, may_raise) else None
-
-
-def _gate_for(first: NewJob | None, jobs: Iterable[NewJob]) -> Gate | None:
-    """Return the gate to raise before the insert, if any. The caller's transaction raises it for an iterator's later jobs."""
-    if first is None:
-        return None
-    known = jobs if isinstance(jobs, list) else [first]
-    if any(job.fair is not None for job in known):
-        return FAIR_SHARE
-    if any(job.halt for job in known):
-        return SIGNALS
-    return WORKFLOWS if any(map(is_linked, known)) else EXPIRY if any(job.expiring for job in known) else None
-
-
-def _gate_steps(store: Store, gate: Gate) -> Steps[tuple[bool, bool]]:
-    """Return whether the gate is known to be raised, and whether the caller's connection may raise it."""
-    may_read, may_write = yield from _may(store, "rota_migrations")
-    if may_read and (yield "needs", {})[0][0] >= gate.schema:
-        return True, may_write
-    return False, may_write and (yield from _may(store, "rota_workers"))[1]
-
-
 def _may(store: Store, table: str) -> Steps[tuple[bool, bool]]:
     may: Callable[[str], Steps[tuple[bool, bool]]] | None = getattr(store.dialect(), "may", None)
     return (False, False) if may is None else (yield from may(table))
-
-
-def _raise_gate(store: Store, gate: Gate, optional: bool) -> bool:
-    """Raise the gate on the store's own connection, so that the caller's transaction does not keep the gate's locks.
-
-    If that is `optional`, return false when no connection is to be had at once: the caller may hold a pooler's last one.
-    """
-    require = partial(extended(store).require, gate)
-    if not optional:
-        require()
-        return True
-    raised = threading.Event()
-
-    def attempt() -> None:
-        with suppress(StoreError):
-            require()
-            raised.set()
-
-    thread = threading.Thread(target=attempt, name="rota-gate", daemon=True)
-    with suppress(RuntimeError):  # no thread can be started
-        thread.start()
-        thread.join(_GATE_TIMEOUT)
-    return raised.is_set()
 
 
 def _method_name(jobs: Iterable[NewJob]) -> str:

@@ -1,4 +1,4 @@
--- Older processes go on: their workers take no requests.
+-- Older processes go on: those of 0.3.0, whose workers take no requests; earlier ones exit.
 
 -- Whether the worker takes requests. Null if it is older.
 alter table rota_workers add column takes_requests boolean;

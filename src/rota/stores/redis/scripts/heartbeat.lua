@@ -7,6 +7,7 @@
 local OUTDATED_LEASE = 60000000
 
 local worker, reports, supports = unpack(input, 2, 4)
+shut_out_earlier_releases(call('HRANDFIELD', WORKERS, 10))
 local needs = tonumber(call('HGET', VERSION, 'needs'))
 local row = call('HGET', WORKERS, worker)
 local lost, cancelled = {}, {}

@@ -6,6 +6,7 @@
 local worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions = unpack(input, 2, 11)
 local takes_requests, quiet = input[12], input[13]
 if required_version() > supports then return pack(required_version()) end
+shut_out_earlier_releases(call('HKEYS', WORKERS))
 local new = call('HEXISTS', WORKERS, worker) == 0
 if new then
   row[STARTED] = now

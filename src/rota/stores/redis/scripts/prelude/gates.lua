@@ -6,6 +6,8 @@ local FAIR_SHARE_VERSION = 6
 
 local TASK_VERSIONS_VERSION = 7
 
+local LAST_RELEASE_VERSION = 7
+
 local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
 
 -- A layout 1 worker checks the required version only when its process opens the store, and not when it restarts inside it. It
@@ -39,6 +41,17 @@ local function require_version(version)
       local lease_until = call('ZSCORE', LEASES, worker)
       delete_worker(worker)
       if call('EXISTS', running_key(worker)) == 1 then call('ZADD', LEASES, lease_until or now, worker) end
+    end
+  end
+end
+
+-- Require the last release if one of these workers is older. The version is not raised without need, because scripts skip work for
+-- the features above it.
+local function shut_out_earlier_releases(workers)
+  if required_version() >= LAST_RELEASE_VERSION then return end
+  for _, worker in ipairs(workers) do
+    if (tonumber(call('HGET', WORKER_VERSIONS, worker)) or 1) < LAST_RELEASE_VERSION then
+      return require_version(LAST_RELEASE_VERSION)
     end
   end
 end
