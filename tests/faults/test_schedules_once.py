@@ -11,7 +11,7 @@ from fleet import Fleet, ended
 
 from rota import Every, Rota
 from rota._utils.clock import SECOND, to_datetime
-from rota.tasks.metadata import schedule_of
+from rota.model.context_facts import SCHEDULE
 from support.workers import eventually, grown
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.timeout(300)]
@@ -47,7 +47,7 @@ def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fle
     def runs() -> dict[str, list[tuple[int, int]]]:
         found = defaultdict(list)
         for job in app.jobs(limit=100_000):
-            name, at = schedule_of(job.row.context)
+            name, at = SCHEDULE.read(job.row.context)
             found[name].append((at, job.row.created_at))
         return found
 

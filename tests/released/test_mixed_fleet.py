@@ -10,6 +10,7 @@ import pytest
 
 from released import HERE, RELEASES
 from rota import NotSupported, __version__
+from rota.model.context_facts import TIMEOUT
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
@@ -80,3 +81,52 @@ def test_a_worker_that_takes_no_requests_goes_on_and_is_named(store_url, tmp_pat
                 assert program["child"].enqueue("x").wait(PATIENCE).result() == wheel.name.split("-")[1]
             finally:
                 worker.kill()
+
+
+SCHEDULED = """
+from rota import Every, Rota, __version__, current_job
+
+app = Rota({url!r})
+
+@app.task(name="tick", keep_result=True, priority={priority}, max_attempts={priority})
+def tick() -> list[object]:
+    job = current_job()
+    return [__version__, job.scheduled_at is not None]
+
+def save() -> None:
+    tick.using(max_attempts=9, timeout=600).save_schedule(Every("1s", name="often"))
+"""
+
+
+@pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
+@pytest.mark.parametrize("saved_by", ["old", "new"])
+@pytest.mark.slow
+def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_options(store_url, tmp_path, saved_by):
+    [wheel] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
+    with ZipFile(wheel) as files:
+        files.extractall(tmp_path / "release")
+    old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(tmp_path / "release")}}
+
+    def deploy(priority):
+        (tmp_path / f"ticks{priority}.py").write_text(SCHEDULED.format(url=store_url, priority=priority))
+        return runpy.run_path(str(tmp_path / f"ticks{priority}.py"))
+
+    def check_run(app, priority, version):
+        job = eventually(lambda: [each for each in app.jobs(status="succeeded") if each.row.priority == priority])[-1]
+        assert (job.row.max_attempts, job.result()) == (9, [version, True])
+        assert TIMEOUT.read(job.row.context) == 600
+
+    with (first := deploy(1))["app"]:
+        if saved_by == "new":
+            first["save"]()
+        else:
+            subprocess.run([sys.executable, "-c", "import ticks1; ticks1.save()"], check=True, **old)
+    command = [sys.executable, "-m", "rota", "worker", "--app", "ticks2:app"]
+    with deploy(2)["app"] as app, subprocess.Popen(command, **old) as worker:
+        try:
+            check_run(app, 2, wheel.name.split("-")[1])
+        finally:
+            worker.terminate()
+    with deploy(3)["app"] as app, working(app):
+        check_run(app, 3, __version__)
+        assert [each.inherited for each in app.schedules()] == [("queue", "priority", "expires", "fair")]

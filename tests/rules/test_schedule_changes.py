@@ -37,7 +37,13 @@ def test_removing_the_key_removes_the_options_that_need_it():
 
 def test_an_option_is_inherited_until_it_is_given():
     follows = edited(inherit=("queue", "priority"))
-    assert set(inherited(edited(replace(NONE, stored=follows), priority=1).job)) == {"queue"}
+    assert edited(replace(NONE, stored=follows), priority=1).inherited == ("queue",)
+
+
+def test_the_field_and_the_form_of_the_last_release_each_give_the_inherited_options():
+    follows = edited(inherit=("queue", "priority"))
+    assert inherited(replace(follows, inherited=None)) == ("queue", "priority")
+    assert inherited(replace(follows, job=replace(follows.job, id=""))) == ("queue", "priority")
 
 
 @pytest.mark.parametrize(

@@ -45,7 +45,7 @@ def next_run(app):
 
 def change_job(app, **changes):
     def change(found, now):
-        return replace(found, stored=replace(found.stored, job=replace(found.stored.job, **changes)))
+        return replace(found, stored=replace(found.stored, inherited=None, job=replace(found.stored.job, **changes)))
 
     app.store.change_schedule(KEY, change, app.now())
 

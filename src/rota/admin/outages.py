@@ -12,6 +12,7 @@ from rota.admin import history
 from rota.admin.failures import FailingJobs
 from rota.admin.hangs import usual_activity
 from rota.model import NEVER, Activity, JobRow, State
+from rota.model.context_facts import SCHEDULE
 from rota.model.queries import FailedJob
 from rota.rules import outages as rules
 from rota.rules.hangs import TaskTraits
@@ -30,7 +31,6 @@ from rota.rules.schedules import last_runs
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_call
-from rota.tasks.metadata import schedule_of
 
 MAX_EXAMINED = 500
 """The most finished jobs of one state that are examined."""
@@ -117,7 +117,7 @@ def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micr
     """Return the tasks with a scheduled run that has failed permanently, and that has not succeeded since."""
     view = previews(store)
     latest = [each.failed[0].id for each in tasks if each.failed and each.failed[0].failed_at > each.last_success]
-    found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if schedule_of(whole_call(view, job).context)}
+    found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if SCHEDULE.read(whole_call(view, job).context)}
     by_name = {each.task: each for each in tasks}
     rows = [row for row in store.schedules(now)[1] if row.task in by_name]
     schedules = Counter(row.task for row in rows)

@@ -25,8 +25,8 @@ from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.schedules import ScheduleRegistry
-from rota.tasks.stored_schedules import TaskOptions, scheduled_job
+from rota.tasks.schedules import ScheduleRegistry, scheduled_job
+from rota.tasks.stored_schedules import TaskOptions
 from rota.tasks.task import Task
 
 Status = Literal["active", "new", "changed", "overdue", "paused", "ended"]
@@ -149,7 +149,7 @@ def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
     listed = _listed(
         stored.state, _status(stored.state, None, now), replace(stored.job, id=""), stored.catch_up, is_stored=True
     )
-    return replace(listed, inherited=inherited(stored.job))
+    return replace(listed, inherited=inherited(stored))
 
 
 def timing_text(schedule: Schedule) -> str:

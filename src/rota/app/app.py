@@ -77,7 +77,6 @@ from rota.tasks.resources import Per, Resource, ResourceDecorator
 from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
-from rota.tasks.stored_schedules import StoredSchedules
 from rota.tasks.task import Task, TaskDecorator, TaskDefaults, check_function, check_isolated
 
 if TYPE_CHECKING:
@@ -87,7 +86,7 @@ if TYPE_CHECKING:
     from rota.rules import health as health_rules
     from rota.rules import retry_policies, schedule_changes, wait_limits
     from rota.stores.shared import option_names
-    from rota.tasks import declarations, redaction
+    from rota.tasks import declarations, redaction, stored_schedules
     from rota.tasks import defaults as task_defaults
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
@@ -96,6 +95,7 @@ else:
     schedule_edits = LazyModule("rota.app.schedules")
     declarations = LazyModule("rota.tasks.declarations")
     task_defaults = LazyModule("rota.tasks.defaults")
+    stored_schedules = LazyModule("rota.tasks.stored_schedules")
     redaction = LazyModule("rota.tasks.redaction")
     host = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
@@ -699,7 +699,7 @@ class Rota:
             self.schedule_registry,
             self.settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
-            stored_schedules=StoredSchedules(self.hooks, self.max_payload, self.tasks),
+            stored_schedules=stored_schedules.StoredSchedules(self.hooks, self.max_payload, self.tasks),
         )
 
     def beside(self, **options: Unpack[EmbeddedWorkerOptions]) -> EmbeddedWorker[Self]:

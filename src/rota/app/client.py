@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -192,15 +192,15 @@ class Client:
         if not (repeated and (known := self.app.schedule_registry) is not None and known.has(job.task, when)):
             self.app._add_schedule(Entry(timing_of(when), job, job_for=job_for))
 
-    def save_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+    def save_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
         warn_of_oversized_step(job.task, timing)
-        schedules.ScheduleEdit.save(self, timing, job, connection).apply()
+        schedules.ScheduleEdit.save(self, timing, job, given, connection).apply()
 
-    async def asave_schedule(self, timing: Timing, job: NewJob, connection: object) -> None:
+    async def asave_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
         warn_of_oversized_step(job.task, timing)
-        await schedules.ScheduleEdit.save(self, timing, job, connection).aapply()
+        await schedules.ScheduleEdit.save(self, timing, job, given, connection).aapply()
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from functools import partial
+
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.app.client_protocol import ClientProtocol
@@ -14,7 +16,7 @@ from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules import schedule_changes
 from rota.rules.options import check_name, new_job
 from rota.rules.schedule_changes import ScheduleForm
-from rota.rules.schedule_options import updated, with_given
+from rota.rules.schedule_options import INHERITABLE, all_except
 from rota.rules.schedules import Timing
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules import change_steps
@@ -44,8 +46,11 @@ class ScheduleEdit:
         self._change: ScheduleChange = partial(rule, client.declared_schedule(task, name))
 
     @classmethod
-    def save(cls, client: ClientProtocol, timing: Timing, job: NewJob, connection: object) -> ScheduleEdit:
-        return cls(client, "save_schedule", job.task, timing.name, partial(schedule_changes.save, timing, job), connection)
+    def save(
+        cls, client: ClientProtocol, timing: Timing, job: NewJob, given: Container[str], connection: object
+    ) -> ScheduleEdit:
+        rule = partial(schedule_changes.save, timing, job, inherit=all_except(given))
+        return cls(client, "save_schedule", job.task, timing.name, rule, connection)
 
     @classmethod
     def named(
@@ -59,14 +64,15 @@ class ScheduleEdit:
     def from_form(cls, client: ClientProtocol, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
         """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
         key = check_name("task", task), check_name("name", name)
-        job = form.job(with_given(new_job("", task, "{}", None, client.defaults(task)), ()))
+        job = form.job(new_job("", task, "{}", None, client.defaults(task)))
         if new or form.args is not None:
             check_size(job.args.encode(), client.max_payload, "the payload of this schedule")
             client.check_task(job)
         if new:
             if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
-                job = updated(job, {"fair": known.fair.add_to(job, *known.signature.decode(job.args)).fair})
-            return cls(client, "save_schedule", *key, partial(schedule_changes.add, form.timing(name), job), None)
+                job = replace(job, fair=known.fair.add_to(job, *known.signature.decode(job.args)).fair)
+            rule = partial(schedule_changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))
+            return cls(client, "save_schedule", *key, rule, None)
         return cls(client, "save_schedule", *key, partial(schedule_changes.edit, *key, form), None)
 
     def preview(self) -> ScheduleRecords:

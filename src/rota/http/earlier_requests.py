@@ -11,7 +11,6 @@ import time
 from collections import defaultdict
 from collections.abc import Container
 
-import msgspec
 from msgspec import Struct
 from msgspec.structs import replace
 
@@ -19,11 +18,10 @@ from rota._utils.clock import Micros, machine_now
 from rota.app import Rota
 from rota.model import Edit, Filter, JobRow, NewJob, State, Transition
 from rota.model.batches import group_in
+from rota.model.context_facts import Fact
 from rota.rules.pending_requests import KEY_PREFIX, PENDING, is_pending
 from rota.stores.fallback import extended, implements
-from rota.tasks.metadata import with_member
 
-_MEMBER = "rota.request"
 _RELEASE_GRACE = 2.0
 """Seconds for which a repeat leaves pending jobs to their request: a second release could cut a job's first backoff short."""
 
@@ -36,8 +34,7 @@ class _Request(Struct, array_like=True):
     delay: Micros = 0
 
 
-class _Context(Struct):
-    request: _Request = msgspec.field(default_factory=_Request, name=_MEMBER)
+_REQUEST = Fact("rota.request", _Request)
 
 
 def job_key(scope: str, position: int) -> str:
@@ -49,8 +46,8 @@ def pending(app: Rota, job: NewJob, key: str, digest: str) -> NewJob:
     if job.expires is not None and job.expires_at is None:  # the store would count it from `PENDING`
         due = (app.now() or machine_now()) + job.delay if job.run_at is None else job.run_at
         job = replace(job, expires=None, expires_at=max(0, min(due + job.expires, PENDING)))
-    request = msgspec.json.encode(_Request(digest, job.run_at, job.delay)).decode()
-    return replace(job, key=key, run_at=PENDING, delay=0, context=with_member(job.context, _MEMBER, request))
+    request = _Request(digest, job.run_at, job.delay)
+    return replace(job, key=key, run_at=PENDING, delay=0, context=_REQUEST.add(job.context, request))
 
 
 def complete(app: Rota, task: str, keys: list[str], digest: str, own: Container[str] = ()) -> list[str] | None:
@@ -112,4 +109,4 @@ def _release_of(row: JobRow) -> Edit:
 
 
 def _request_of(row: JobRow) -> _Request:
-    return msgspec.json.decode(row.context or "{}", type=_Context).request
+    return _REQUEST.read(row.context) or _Request()

@@ -2,34 +2,26 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from hashlib import sha256
 from typing import Any
 from urllib.parse import quote
 
-import msgspec
 from msgspec.structs import replace
 
 from rota.errors import ConfigError
 from rota.http.access import SCOPED_OPTIONS, Grant
 from rota.http.problems import HttpError
 from rota.model import JobRow, NewJob
+from rota.model.context_facts import OWNER
 from rota.model.jobs import json_keys
 from rota.rules.options import NAME_LIMIT, check_name
 from rota.tasks.job_record import Record
-from rota.tasks.metadata import with_member
 
 PREFIX = "rota.user:"
 """Begins a key, sequence, fairness key or message id that belongs to a user."""
-_OWNER = "rota.user"
-"""The member of a job's context that has the user of the restricted grant which enqueued it."""
 
 SHOWN_TO_ALL, SHOWN_TO_SENDER, SHOWN_TO_READER = map(json_keys, ("all", "sender", "reader"))
 """The fields of a job by who gets them. A grant that may read or list the job gets all, and others get empty values."""
-
-
-class _Context(msgspec.Struct):
-    owner: str | None = msgspec.field(default=None, name=_OWNER)
 
 
 def scoped_options(grant: Grant, given: dict[str, Any]) -> dict[str, Any]:
@@ -62,7 +54,7 @@ def owned(grant: Grant, job: NewJob) -> NewJob:
     """Record who enqueues a job under a restricted grant."""
     if not grant.is_restricted:
         return job
-    return replace(job, context=with_member(job.context, _OWNER, msgspec.json.encode(_user(grant)).decode()))
+    return replace(job, context=OWNER.add(job.context, _user(grant)))
 
 
 def may_follow(grant: Grant, parent: JobRow) -> bool:
@@ -74,8 +66,8 @@ def may_follow(grant: Grant, parent: JobRow) -> bool:
 
 def as_shown(grant: Grant, row: JobRow, job: Record) -> Record:
     """Return a job's record with the caller's own names as it passed them, and without what it may not read."""
-    if isinstance(context := job["context"], dict) and _OWNER in context:
-        job = job | {"context": {name: value for name, value in context.items() if name != _OWNER} or None}
+    if isinstance(context := job["context"], dict) and OWNER.name in context:
+        job = job | {"context": {name: value for name, value in context.items() if name != OWNER.name} or None}
     if not grant.is_restricted:
         return job
     job = job | {name: job[name].removeprefix(_prefix(grant)) for name in SCOPED_OPTIONS if isinstance(job.get(name), str)}
@@ -86,9 +78,7 @@ def as_shown(grant: Grant, row: JobRow, job: Record) -> Record:
 
 
 def _owns(grant: Grant, row: JobRow) -> bool:
-    with suppress(msgspec.MsgspecError, ValueError, RecursionError):
-        return msgspec.json.decode(row.context or "{}", type=_Context).owner == _user(grant)
-    return False
+    return OWNER.read(row.context) == _user(grant)
 
 
 def _prefix(grant: Grant) -> str:

@@ -19,10 +19,12 @@ class StoredSchedule(Struct, frozen=True):
 
     state: ScheduleRow
     job: NewJob
-    """Each run gives it an id and a due time. Until then, its id marks the inherited options: see `rules.schedule_options`."""
+    """Each run gives it an id and a due time. Until then, its id is that of `rota.rules.legacy_schedules`."""
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""
+    inherited: tuple[str, ...] | None = None
+    """The options that follow the task. `None` if 0.3.0 wrote it last, so use `rules.schedule_options.inherited`."""
     unknown: str = ""
     """The fields that a later release added, as JSON and nested as they were stored. The store writes them back."""
 

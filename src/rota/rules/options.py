@@ -8,21 +8,22 @@ from datetime import datetime, timedelta
 from typing import Any, Protocol
 from uuid import UUID
 
-from msgspec import MsgspecError, Struct, field, json, structs
+from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
 from rota._utils.ids import is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob
+from rota.model.context_facts import TIMEOUT
 from rota.rules.keys import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
 
 NAME_LIMIT = 200
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
-TIMEOUT_NAME = "rota.timeout"
-"""The member of a job's context that holds its own timeout, in seconds. Workers of earlier versions ignore it."""
+DEFAULTS = ("queue", "priority", "max_attempts", "expires")
+"""The options that a task declares as values, and that workers also store."""
 
 _LATEST_EXPIRY: Micros = 2**53
 """The latest time that every store holds exactly, in the year 2255."""
@@ -69,10 +70,6 @@ class Options(Struct, frozen=True, kw_only=True):
     halt: bool = False
     fair: str | None = None
     key_for: Micros | None = None
-
-
-class _Context(Struct):
-    timeout: float | None = field(default=None, name=TIMEOUT_NAME)
 
 
 class HasId(Protocol):
@@ -217,20 +214,17 @@ def check_timeout(name: str, timeout: Duration) -> Micros:
 
 def timeout_in(context: str | None) -> Micros | None:
     """Return the timeout that a job was enqueued with: `None` if it has none, or if it cannot be read."""
-    if context is None or TIMEOUT_NAME not in context:
-        return None
+    seconds = TIMEOUT.read(context)
     try:
-        seconds = json.decode(context, type=_Context).timeout
         return None if seconds is None else check_timeout("timeout", seconds)
-    except (MsgspecError, ValueError, RecursionError):
+    except ValueError:
         return None
 
 
 def new_job(id: str, task: str, args: str, context: str | None, options: Options) -> NewJob:
     """Return the job to insert for one call with these options."""
     if options.timeout is not None:
-        member = f'"{TIMEOUT_NAME}":{options.timeout / SECOND}'
-        context = f"{{{member}}}" if context is None else f"{context[:-1]},{member}}}"
+        context = TIMEOUT.add(context, options.timeout / SECOND)
     expires_at = options.expires_at
     if options.expires is not None and options.run_at is not None and options.run_at + options.expires > _LATEST_EXPIRY:
         expires_at = _LATEST_EXPIRY

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container, Iterable
 from datetime import timedelta
 from typing import Any
 
@@ -69,10 +70,9 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
 
     def job(self, old: NewJob) -> NewJob:
         key = old.key if self.key is None else check_name("key", self.key) if self.key else None
-        given = {name for name in ("queue", "priority", "max_attempts") if getattr(self, name) is not None}
-        if both := sorted(given.intersection(self.inherit)):
+        if both := sorted(self._given.intersection(self.inherit)):
             raise ConfigError(f"{both[0]} is both given and inherited from the task: pass one of them")
-        job = replace(
+        return replace(
             old,
             args=old.args if self.args is None else self.args,
             queue=old.queue if self.queue is None else check_name("queue", self.queue),
@@ -84,24 +84,36 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
             replace=old.replace and key is not None,
             max_delay=None if key is None else old.max_delay,
         )
-        return inheriting(job, {*inherited(old), *self.inherit} - given)
+
+    def inherited(self, before: Iterable[str]) -> set[str]:
+        """Return the options that follow the task from now on."""
+        return {*before, *self.inherit} - self._given
+
+    @property
+    def _given(self) -> set[str]:
+        return {name for name in ("queue", "priority", "max_attempts") if getattr(self, name) is not None}
 
 
-def save(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+def save(
+    timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros, *, inherit: Container[str] = ()
+) -> ScheduleRecords:
     """Create or replace the stored schedule. The same timing keeps the next run, and a pause stays."""
     _check_not_declared("saved", job.task, timing.name, declared, found, now)
     if (old := found.stored) is None:
-        return replace(found, stored=StoredSchedule(new_schedule(job.task, timing, "", now), job, timing.catch_up))
+        new = StoredSchedule(new_schedule(job.task, timing, "", now), job, timing.catch_up)
+        return replace(found, stored=inheriting(new, inherit))
     restarts = differs(timing, old.state) or clock_was_corrected(old.state, now)
     state = retimed(old.state, timing, "", now) if restarts else old.state
-    return replace(found, stored=replace(old, state=state, job=job, catch_up=timing.catch_up))
+    return replace(found, stored=inheriting(replace(old, state=state, job=job, catch_up=timing.catch_up), inherit))
 
 
-def add(timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+def add(
+    timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros, *, inherit: Container[str] = ()
+) -> ScheduleRecords:
     """Like `save`, but never replace a schedule."""
     if found.stored is not None:
         raise ConfigError(f"task {job.task} already has a schedule named {brief(timing.name)}: edit it, or use another name")
-    return save(timing, job, declared, found, now)
+    return save(timing, job, declared, found, now, inherit=inherit)
 
 
 def edit(
@@ -111,7 +123,7 @@ def edit(
     _check_not_declared("edited", task, name, declared, found, now)
     if (old := found.stored) is None:
         raise ConfigError(f"task {task} has no stored schedule named {brief(name)}: list the schedules with `rota schedules`")
-    return save(form.timing(name, old), form.job(old.job), declared, found, now)
+    return save(form.timing(name, old), form.job(old.job), declared, found, now, inherit=form.inherited(inherited(old)))
 
 
 def delete(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:

@@ -16,10 +16,10 @@ from rota._utils.threads import in_new_thread
 from rota.codec import clean
 from rota.errors import LeaseLost
 from rota.model import Claimed
+from rota.model.context_facts import METADATA, SCHEDULE
 from rota.rules.limits import is_units
 from rota.rules.options import MAX_INT32
 from rota.stores.base import WorkflowStore
-from rota.tasks.metadata import metadata_of, schedule_of
 from rota.tasks.saved_steps import Step, read_steps
 from rota.tasks.steps import StepMethods, StepRunner
 
@@ -134,7 +134,7 @@ class CurrentJob(StepMethods):
     @property
     def scheduled_at(self) -> datetime | None:
         """For a periodic job, the time of its scheduled run, which is the same in every attempt. Otherwise `None`."""
-        return None if (run := schedule_of(self._claimed.context)) is None else to_datetime(run[1])
+        return None if (run := SCHEDULE.read(self._claimed.context)) is None else to_datetime(run[1])
 
     @property
     def started_at(self) -> datetime:
@@ -149,7 +149,7 @@ class CurrentJob(StepMethods):
     @property
     def metadata(self) -> dict[str, str]:
         """The strings that `on_enqueue` hooks stored with the job."""
-        return metadata_of(self._claimed.context)
+        return METADATA.read(self._claimed.context) or {}
 
     @property
     def worker(self) -> str:

@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.signatures import read_signature
 from rota.model import NewJob
+from rota.model.context_facts import POSITIONAL
 from rota.tasks.current_job import running_job
-from rota.tasks.metadata import positional_in, with_positional
 
 if TYPE_CHECKING:
     from rota.tasks import wrappers as reading
@@ -63,7 +63,7 @@ class Decorated:
         names, needed, most = self._positions
         if not self._warned and (as_keywords := names[max(needed, most) : len(args)]):
             self._warn(job.task, as_keywords)
-        return replace(job, context=with_positional(job.context, len(args))) if min(len(args), most) > needed else job
+        return replace(job, context=POSITIONAL.add(job.context, len(args))) if min(len(args), most) > needed else job
 
     def _warn(self, task: str, as_keywords: list[str]) -> None:
         """Warn once if a wrapper that reads only `kwargs` will find more there than in a direct call.
@@ -115,7 +115,7 @@ def _passed_by_position() -> int:
     if (job := running_job()) is None:
         return 0
     claimed = job._claimed
-    return positional_in(claimed.context) or len(_decode_payload(claimed.args).positional)
+    return POSITIONAL.read(claimed.context) or len(_decode_payload(claimed.args).positional)
 
 
 class _Payload(msgspec.Struct):

@@ -8,13 +8,15 @@ from contextlib import suppress
 from contextvars import ContextVar
 from types import TracebackType
 
+import msgspec
 from msgspec.structs import replace
 
+from rota.codec.values import brief
 from rota.model import Inserted, NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
+from rota.model.context_facts import METADATA
 from rota.rules.options import Options
 from rota.tasks.hooks import EnqueueCall, Hook, Hooks, When
-from rota.tasks.metadata import encode_metadata, metadata_of, with_metadata
 
 log = logging.getLogger("rota")
 
@@ -73,9 +75,9 @@ class HookedEnqueue:
         """Return the job with the hooks' metadata, or unchanged if that would exceed `max_payload`."""
         if self._metadata is None:
             return job
-        context = with_metadata(job.context, self._metadata)
+        context = METADATA.add(job.context, msgspec.Raw(self._metadata))
         if context.startswith(BATCH_PREFIX):  # start hooks see one item's metadata, and may choose a tenant by it
-            shared = sorted(each for each in metadata_of(context).items() if each[0] not in self._call.per_item)
+            shared = sorted(each for each in (METADATA.read(context) or {}).items() if each[0] not in self._call.per_item)
             context = in_subgroup(context, shared) if shared else context
         if len(job.args.encode()) + len(context.encode()) <= self._max_payload:
             return replace(job, context=context)
@@ -103,7 +105,7 @@ class HookedEnqueue:
                 with suppress(StopIteration):  # a hook may return early for calls that it does not want to wrap
                     next(steps)
                     self._entered.append((hook, steps))
-            self._metadata = encode_metadata(self._call.metadata)
+            self._metadata = _encode_metadata(self._call.metadata)
         except (Exception, SystemExit) as error:  # noqa: BLE001  # logged
             self._call.metadata = before
             self._log(hook, "raised an error", error)
@@ -126,3 +128,11 @@ class HookedEnqueue:
     def _log(self, hook: Hook, problem: str, error: BaseException | None = None) -> None:
         with suppress(Exception):  # a logging error must not fail the enqueue
             log.error("%s %s; enqueueing %s is not affected", hook, problem, self._call.task, exc_info=error)
+
+
+def _encode_metadata(metadata: dict[str, str]) -> str | None:
+    """Return the metadata as JSON, or `None` if it is empty. Raises `TypeError` or `ValueError` if it cannot be stored."""
+    for name, value in metadata.items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"metadata[{brief(name)}] is {brief(value)}: use strings as names and values")
+    return msgspec.json.encode(metadata).decode() if metadata else None

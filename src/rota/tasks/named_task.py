@@ -14,7 +14,6 @@ from rota.model import NewJob
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
-from rota.rules.schedule_options import with_given
 from rota.rules.schedules import timing_of
 from rota.tasks.calls import by_name, job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
@@ -68,20 +67,21 @@ class NamedTask(Configurable["NamedTask"]):
 
     def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
         """Store a schedule; see `BoundTask.save_schedule`. This app or a worker must have declared the task."""
-        self._client.save_schedule(timing_of(when), self._template(args, kwargs, self._options()), self._connection)
+        self._client.save_schedule(timing_of(when), *self._template(args, kwargs, self._options()), self._connection)
 
     async def asave_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
         await self._client.asave_schedule(
-            timing_of(when), self._template(args, kwargs, await self._aoptions()), self._connection
+            timing_of(when), *self._template(args, kwargs, await self._aoptions()), self._connection
         )
 
-    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
+    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> tuple[NewJob, set[str]]:
+        """Return the job of a schedule, and the names of the options that are given."""
         given = {name for each in self._changes for name, value in each.items() if value is not None}
         check_schedule_options(self.name, options, given)
         text = encode_untyped(args, kwargs, self._client.max_payload)
         job = new_job("", self.name, text, self._client.capture_context(text), options)
         self._client.check_task(job)
-        return with_given(job, given)
+        return job, given
 
     def _new_jobs(self, calls: Calls, options: Options) -> Iterator[NewJob]:
         return each_call(

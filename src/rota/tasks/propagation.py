@@ -14,8 +14,7 @@ from rota.codec.roundtrip import find_loss, has_subclass
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model.batches import BATCH_NAME
-from rota.rules.options import TIMEOUT_NAME
-from rota.tasks.metadata import POSITIONAL_NAME, RESERVED_NAME, SCHEDULE_NAME
+from rota.model.context_facts import METADATA, POSITIONAL, SCHEDULE, TIMEOUT
 
 _UNSET = object()
 
@@ -33,10 +32,10 @@ class ContextPropagator:
                 raise ConfigError(f"context contains {brief(variable)}, which is not a ContextVar: remove it")
             if variable.name in self._variables:
                 raise ConfigError(f"two context variables are named {variable.name}: give one of them another name")
-            if variable.name in (RESERVED_NAME, SCHEDULE_NAME, POSITIONAL_NAME, BATCH_NAME):
+            if variable.name in (METADATA.name, SCHEDULE.name, POSITIONAL.name, BATCH_NAME):
                 raise ConfigError(f"the context variable name {variable.name} is reserved for job metadata: rename it")
-            if variable.name == TIMEOUT_NAME:
-                raise ConfigError(f"the context variable name {TIMEOUT_NAME} is reserved for a job's timeout: rename it")
+            if variable.name == TIMEOUT.name:
+                raise ConfigError(f"the context variable name {TIMEOUT.name} is reserved for a job's timeout: rename it")
             if not _is_utf8(variable.name):
                 raise ConfigError(f"the context variable {variable.name!r} has a lone surrogate in its name: rename it")
             self._variables[variable.name] = variable

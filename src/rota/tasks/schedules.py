@@ -7,10 +7,13 @@ from collections.abc import Callable
 from typing import Any
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.ids import new_id
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
+from rota.model.context_facts import SCHEDULE
 from rota.rules.cron import Cron
 from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, Timing, advance, differs, timing_of, with_run
@@ -21,7 +24,6 @@ from rota.stores.fallback import check_options
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
 from rota.tasks.origin import Origin, current_origin
-from rota.tasks.stored_schedules import scheduled_job
 
 log = logging.getLogger("rota")
 _PAUSED_POLL = 5 * SECOND
@@ -132,3 +134,8 @@ def _log_change(before: ScheduleRow | None, after: ScheduleRow) -> None:
         log.info("%s is %r in %s from now on; %s", label, after.cron, after.zone, upcoming)
     elif after.missed > before.missed:
         log.warning("%s missed %d of its runs since %s", label, after.missed - before.missed, to_datetime(before.next_at))
+
+
+def scheduled_job(template: NewJob, name: str, run_at: Micros) -> NewJob:
+    """Return the job of one run of a schedule."""
+    return replace(template, id=new_id(), run_at=run_at, context=SCHEDULE.add(template.context, (name, run_at)))

@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, to_datetime
-from rota._utils.ids import new_id
 from rota.codec import kind_and_message
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule, TaskRow
-from rota.rules.schedule_options import DEFAULTS, inherited, updated
+from rota.rules.options import DEFAULTS
+from rota.rules.schedule_options import inherited, updated
 from rota.rules.schedules import advance_due, with_run
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import Locked
 from rota.stores.shared.chunks import MAX_CHARACTERS
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
-from rota.tasks.metadata import with_schedule
+from rota.tasks.schedules import scheduled_job
 
 if TYPE_CHECKING:
     from rota.tasks.task import Task
@@ -47,19 +47,19 @@ class TaskOptions:
     def apply(self, schedule: StoredSchedule) -> StoredSchedule:
         """Return the schedule with the current options, apart from the fairness key."""
         name = schedule.job.task
-        if not inherited(schedule.job):
+        if not inherited(schedule):
             return schedule
         if (task := self._tasks.get(name)) is None and name not in self._rows:
             self._rows[name] = self._store.declared(name)
         if (source := self._rows[name] if task is None else task.options) is None:
             return schedule
-        return replace(schedule, job=updated(schedule.job, {option: getattr(source, option) for option in DEFAULTS}))
+        return updated(schedule, {option: getattr(source, option) for option in DEFAULTS})
 
     def for_run(self, schedule: StoredSchedule) -> StoredSchedule:
         """Like `apply`, but also compute the fairness key, if the task is declared here."""
         schedule = self.apply(schedule)
         job = schedule.job
-        if (task := self._tasks.get(job.task)) is None or "fair" not in inherited(job):
+        if (task := self._tasks.get(job.task)) is None or "fair" not in inherited(schedule):
             return schedule
         try:
             key = copy_context().run(_fair_key, task, job)
@@ -67,7 +67,7 @@ class TaskOptions:
             label = f"schedule {schedule.state.name} of {job.task}"
             log.warning("%s keeps its last fairness key, because computing it failed: %s", label, kind_and_message(error))
             return schedule
-        return replace(schedule, job=updated(job, {"fair": key}))
+        return updated(schedule, {"fair": key})
 
 
 def _fair_key(task: Task[..., Any, Any], job: NewJob) -> str | None:
@@ -161,8 +161,3 @@ class StoredSchedules:
 
 def _exit_in(context: Context, call: HookedEnqueue, *error: Any) -> None:
     context.run(call.__exit__, *error)
-
-
-def scheduled_job(template: NewJob, name: str, run_at: Micros) -> NewJob:
-    """Return the job of one run of a schedule."""
-    return replace(template, id=new_id(), run_at=run_at, context=with_schedule(template.context, name, run_at))

@@ -36,9 +36,8 @@ from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogMode
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
-from rota.rules.options import Options, Parents, UserConnection, apply, explicit_options, new_job
+from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
-from rota.rules.schedule_options import DEFAULTS, with_given
 from rota.rules.schedules import timing_of
 from rota.rules.settings import Keep, StrictSteps
 from rota.stores.transactions import check_known
@@ -409,13 +408,13 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         True
         >>> app.close()
         """
-        job = with_given(self._template(args, kwargs, with_context=True), self._given)
-        self._task.client.save_schedule(timing_of(when), job, self._connection)
+        job = self._template(args, kwargs, with_context=True)
+        self._task.client.save_schedule(timing_of(when), job, self._given, self._connection)
 
     async def asave_schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Async version of `save_schedule`."""
-        job = with_given(self._template(args, kwargs, with_context=True), self._given)
-        await self._task.client.asave_schedule(timing_of(when), job, self._connection)
+        job = self._template(args, kwargs, with_context=True)
+        await self._task.client.asave_schedule(timing_of(when), job, self._given, self._connection)
 
     def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], *, with_context: bool) -> NewJob:
         """Return the job of a schedule, without an id."""

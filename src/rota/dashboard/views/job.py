@@ -28,12 +28,12 @@ from rota.dashboard.views.jobs import actions_for
 from rota.errors import JobNotFound, MoveRefused, WaitTimeout
 from rota.model import State, Transition
 from rota.model.batches import BATCH_NAME
+from rota.model.context_facts import POSITIONAL, SCHEDULE
 from rota.model.legacy_causes import cancelled_by
 from rota.rules.job_logs import LEVELS, matches
 from rota.stores.fallback import extended
 from rota.stores.previews import cut_job, previews
 from rota.tasks.job import not_found
-from rota.tasks.metadata import POSITIONAL_NAME, SCHEDULE_NAME, schedule_of
 
 _MAX_ATTEMPTS = 50
 """The most attempts in a timeline. A job that snoozes can have thousands."""
@@ -54,7 +54,7 @@ def show(page: Page, id: str) -> Response:
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
     context = job.context and page.site.redactor.payload(job.context)
     if isinstance(context, dict):
-        for name in (SCHEDULE_NAME, POSITIONAL_NAME, BATCH_NAME):
+        for name in (SCHEDULE.name, POSITIONAL.name, BATCH_NAME):
             context.pop(name, None)
     logs = {run: list(lines) for run, lines in groupby(shown_log(page.store, id, page.site.redactor), attrgetter("run"))}
     level, text = page.request.args.get("level"), page.request.args.get("text", "")
@@ -71,7 +71,7 @@ def show(page: Page, id: str) -> Response:
         lasting_key=key_of(page.store, job),
         editable=can_edit(job, page.site.redactor),
         workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
-        run=schedule_of(page.job(id).context if isinstance(job.context, Cut) else job.context),
+        run=SCHEDULE.read(page.job(id).context if isinstance(job.context, Cut) else job.context),
         explanation=explained,
         attempts=attempts,
         omitted=omitted,

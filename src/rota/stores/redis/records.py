@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from operator import attrgetter, itemgetter
-from typing import Any, TypeVar, assert_never, get_args, get_type_hints
+from typing import Any, assert_never, cast, get_args, get_type_hints
 
 from msgspec import Struct, convert, json, msgpack
 from msgspec.structs import replace
@@ -88,7 +88,6 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     cancelled_by: str | None = None
 
 
-_Record = TypeVar("_Record")
 Texts = list[str] | None
 """A job's out-of-line texts, as a flat list of field numbers and values."""
 
@@ -167,7 +166,7 @@ _MAX_INLINE = 1000
 _id_groups = itemgetter(slice(8), slice(8, 12), slice(12, 16), slice(16, 20), slice(20, None))
 
 
-def known(values: Sequence[object], kind: type[_Record]) -> _Record:
+def known(values: Sequence[object], kind: Any) -> Any:
     """Convert a stored array to this tuple type, without the values that a later release has appended."""
     return convert(values[: len(get_args(kind))], kind)
 
@@ -420,7 +419,7 @@ def workers(reply: bytes) -> list[WorkerRow]:
             *steering,
         )
         for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering in _workers(reply)
-        for values in [known(row, _Worker)]
+        for values in [cast(_Worker, known(row, _Worker))]
     ]  # fmt: skip
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 
@@ -464,5 +463,8 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
-    found = sorted(_tasks(reply))
-    return [TaskRow(name, *known(row, _Task), expires, once, retention(kept)) for name, row, expires, once, kept in found]
+    rows = []
+    for name, defaults, expires, once, kept in sorted(_tasks(reply)):
+        queue, priority, max_attempts = known(defaults, _Task)
+        rows.append(TaskRow(name, queue, priority, max_attempts, expires, once, retention(kept)))
+    return rows

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from rota._utils.clock import Micros
 from rota.stores.base.dialect import Steps
 from rota.stores.base.gates import Gate
 
@@ -13,11 +14,14 @@ def require_steps(gate: Gate) -> Steps[None]:
     [[needs]] = yield "needs", {}
     if needs < gate.schema:
         yield "record_needs", {"needs": gate.schema}
-        yield from shut_out_steps(gate)
+        yield from shut_out_steps(gate, alive_at=0)
 
 
-def shut_out_steps(gate: Gate) -> Steps[None]:
-    """Keep the registered workers that are too old from claiming before their next heartbeat tells them."""
+def shut_out_steps(gate: Gate, alive_at: Micros | None = None) -> Steps[None]:
+    """Keep the workers that are too old from claiming before their next heartbeat tells them.
+
+    Those whose leases expired before `alive_at`, by default now, are left to the next rescue.
+    """
     # Renaming waits for claims in progress, so only a second statement sees which workers have jobs.
-    if (yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE}):
+    if (yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE, "now": alive_at}):
         yield "expire_outdated", {}

@@ -26,7 +26,7 @@ where version = (select max(version) from rota_migrations)
 -- Rename the workers that do not support this version, so that their claims find no registration. The rows keep their leases.
 update rota_workers
 set id = 'outdated:' || id, asleep = false, concurrency = 0, trouble = :trouble
-where coalesce(supports, 0) < :needs and substr(id, 1, 9) <> 'outdated:'
+where coalesce(supports, 0) < :needs and lease_until >= :now and substr(id, 1, 9) <> 'outdated:'
 returning 1
 
 -- name: expire_outdated

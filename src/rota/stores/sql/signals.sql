@@ -76,7 +76,9 @@ where job in :ids and (name like '%' || :signal or name like '%' || :gather)
   and (
       select true
       from rota_links
-      where job = l.job and name = substr(l.name, 1, length(l.name) - length(:signal)) || :name and n = 0
+      where job = l.job and n = 0
+        and name = substr(l.name, 1, length(l.name) - length(case when l.name like '%' || :signal then :signal else :gather end))
+                   || :name
   ) is null
 returning job, name
 

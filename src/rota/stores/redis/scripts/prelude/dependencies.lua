@@ -59,10 +59,10 @@ function Dependencies.link_new_job(id, job, after, sequence)
   if job[WAITS] then Links.make_waiting(job) end
 end
 
--- The ends of the names with these tags of `rota.rules.steps`, which are equally long.
+-- The ends of the names with these tags of `rota.rules.steps`.
 local SIGNAL, GATHER, STREAM = '\31signal\0310', '\31gather\0310', '\31stream\0310'
 
-function Dependencies.tag_of(field) return Links.name(field):sub(-#SIGNAL) end
+function Dependencies.tag_of(field) return Links.name(field):match('\31%l+\0310$') end
 
 -- Delete a job's steps, signals and items, and stop waiting for its children. Returns the children that had not finished. The
 -- last item of a stream stays without its value, so that no number is used twice. A set of `names` selects the links.
@@ -167,10 +167,10 @@ function Dependencies.restore_outcome(id, field, link)
 end
 
 -- Delete a retried job's wait and its timeout, unless a signal came or the error was caught. Returns whether it did.
-function Dependencies.drop_wait(id, name)
+function Dependencies.drop_wait(id, name, tag)
   local signal = Links.load(id, Links.field(name, 1))
   if signal and signal[OUTCOME] == 'succeeded' then return false end
-  if Links.load(id, Links.field(name:sub(1, -#SIGNAL - 1) .. CAUGHT, 0)) then return false end
+  if Links.load(id, Links.field(name:sub(1, -#tag - 1) .. CAUGHT, 0)) then return false end
   Dependencies.delete_named(id, name)
   return true
 end
@@ -203,7 +203,7 @@ function Dependencies.link_again(id, job)
     if field == Links.field('', 0) then return Links.remove(id, field, link) end
     if not link[PARENT] then
       local tag = Dependencies.tag_of(field)
-      local dropped = (tag == SIGNAL or tag == GATHER) and Dependencies.drop_wait(id, Links.name(field))
+      local dropped = (tag == SIGNAL or tag == GATHER) and Dependencies.drop_wait(id, Links.name(field), tag)
       if dropped and tag == GATHER then listens = true end
       return
     end
