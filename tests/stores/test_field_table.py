@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from rota import NotSupported, Rota
 from rota.execution.eager import run_eagerly
+from rota.http.schemas import JOB
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.jobs import FIELDS, Is, fields, json_keys, row_of_new
 from rota.stores.fallback import check_options
@@ -55,7 +56,8 @@ def test_redis_has_each_field_under_the_same_number_in_lua():
 
 def test_the_json_form_has_each_field_that_is_shown_and_no_other():
     row = row_of_new(new(args="{}"), NOW)
-    assert sorted(job_record(row)) == sorted(key for whom in ("all", "sender", "reader") for key in json_keys(whom))
+    assert job_record(row).keys() == JOB["properties"].keys()
+    assert job_record(row).keys() == {key for whom in ("all", "sender", "reader") for key in json_keys(whom)}
     for name in OPTIONS:
         changed = job_record(replace(row, **{name: sample(name)})) != job_record(row)
         assert changed == (FIELDS[name].shown_to is not None), name
@@ -82,4 +84,5 @@ def test_triggers_carry_each_field_that_the_last_release_does_not_know(dialect):
     scripts = "".join(text for number, _, text in migrations(dialect) if number > 34)
     added = set(re.findall(r"alter table rota_history\s+add column (\w+)", scripts))
     for name in added.intersection(fields(Is.UNFINISHED | Is.FINISHED)):
-        assert f"old.{name} is not null" in scripts, name
+        for table in ("rota_jobs", "rota_history"):
+            assert re.search(rf"after delete on {table}\b[^;]*old\.{name} is not null", scripts), (name, table)

@@ -11,6 +11,8 @@ from click.testing import CliRunner
 from rota import Rota
 from rota.cli.commands.send import send
 from rota.django.task import RotaTask
+from rota.http.access import OPTIONS
+from rota.http.enqueue import CallOptions
 from rota.tasks.task import CALL_OPTIONS
 from rota.testing import assert_enqueued
 
@@ -44,6 +46,10 @@ def missing(names, renamed=None):
 
 def test_djangos_using_has_every_option():
     assert missing(inspect.signature(RotaTask.using).parameters, DJANGOS_OWN) == []
+
+
+def test_the_http_api_has_every_option():
+    assert (missing(CallOptions.__struct_fields__), missing(OPTIONS)) == ([], [])
 
 
 def test_rota_send_has_every_option():

@@ -5,12 +5,15 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterable
 
+from msgspec.structs import asdict
+
 from rota._utils.clock import Micros
 from rota.app import Rota
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.execution.inputs import each_link
 from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
+from rota.model.jobs import row_of_new
 from rota.model.lasting_keys import KeyName
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
@@ -108,31 +111,16 @@ def _deferred_jobs(app: Rota, callbacks: Iterable[object]) -> list[JobRow]:
 
 
 def _as_row(new: NewJob, now: Micros) -> JobRow:
-    due = now + new.delay if new.run_at is None else new.run_at
-    return LinkedRow(
-        new.id,
-        new.task,
-        new.queue,
-        State.SCHEDULED if due > now else State.QUEUED,
-        new.priority,
-        due,
-        created_at=now,
-        claim=0,
-        excused=0,
-        max_attempts=new.max_attempts,
-        args=new.args,
-        key=new.key,
-        key_waiting=new.key_waiting,
-        sequence=new.sequence,
-        halt=new.halt,
-        fair=new.fair,
-        parents=new.after,
-        key_for=new.key_for,
-        context=new.context,
+    due = row_of_new(new, now).due
+    row = row_of_new(
+        new,
+        now,
+        state=State.SCHEDULED if due > now else State.QUEUED,
         expires_at=due + new.expires if new.expires_at is None and new.expires is not None else new.expires_at,
         replaced=0 if new.replace else None,
         max_due=None if new.max_delay is None else now + new.max_delay,
     )
+    return LinkedRow(**asdict(row), parents=new.after, key_for=new.key_for)
 
 
 def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents: bool) -> list[JobRow]:
