@@ -1,7 +1,7 @@
 """Draws plans, and shrinks them. A plan is a list of actions: the name of a method of `World`, and its arguments.
 
-A plan stays valid when an action or an option is dropped. Not drawn: real workers, crashes, timeouts, async tasks, hooks and
-transactions, which `tests/simulation` and `tests/faults` cover.
+A plan stays valid when an action or an option is dropped. Not drawn: real workers, crashes, jobs that time out, async tasks and
+hooks, which `tests/simulation` and `tests/faults` cover. `test_options.py` fails for an option that is never drawn.
 """
 
 from __future__ import annotations
@@ -24,14 +24,15 @@ KEYS: dict[str, Options] = {
     "lately": {"key_until": 50},
 }
 """The options that go with each unique key."""
-_STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1")
+_STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1", "varying")
 _USUAL = ("enqueue",) * 7 + ("run", "wait", "wait")
 _RARE = (
-    *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "purge", "schedule", "size"),
-    *("deploy", "deploy", "deploy", "deploy", "together", "together"),
+    *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "purge", "size"),
+    *("deploy", "deploy", "deploy", "deploy", "together", "together", "schedule", "schedule"),
 )
 _REQUIRED = frozenset(
     {"n", "task", "script", "specs", "calls", "name", "seconds", "size", "wait", "status", "keep_result", "key_parity"}
+    | {"timing", "version"}
 )
 """The arguments that shrinking keeps, besides the tasks."""
 
@@ -55,7 +56,9 @@ class _Planner:
         self.keyed = [name for name in self.names if rng.random() < 0.3]
         """The tasks whose options may read their argument, which therefore cannot be another job's output."""
         self.enqueued = 0
-        self.release = {"specs": {name: self.task_options(name) for name in self.names}}
+        self.shared = {kind: self.limit(kind, keyed=False) | {"name": True} for kind in ("concurrency", "rate")}
+        """The limits that several tasks may have."""
+        self.release = {"specs": {name: self.task_options(name) for name in self.names}, "defaults": self.defaults()}
         self.release |= self.some(0.25, keep_succeeded=[0, 30], keep_cancelled=[30])
 
     def plan(self) -> Plan:
@@ -94,10 +97,9 @@ class _Planner:
             case "deploy":
                 return self.next_release()
             case "schedule":
-                return {
-                    "task": rng.choice(self.names),
-                    **self.some(0.3, key=["once"], priority=[1], start=[20], until=[30, 100]),
-                }
+                timing = self.some(0.3, start=[20], until=[30, 100], catch_up=[0, 100], name=["other"], zone=[True])
+                using = self.some(0.3, key=["once"], priority=[1])
+                return {"task": rng.choice(self.names), "timing": timing | rng.choice([{}, {"cron": True}]), **using}
             case "size":
                 return {
                     "task": rng.choice(self.keyed or self.names),
@@ -108,16 +110,37 @@ class _Planner:
                 return {}
         return job
 
+    def limit(self, kind: str, *, keyed: bool) -> Options:
+        limit = {"size": self.random.choice([4, 30] if kind == "rate" else [1, 2])}
+        limit |= self.some(0.5, key=[True]) if keyed else {}
+        if kind == "rate":
+            limit |= self.some(0.3, burst=[2, 4]) | (self.some(0.4, cost=[True]) if keyed else {})
+        return {"burst": 4} | limit if "cost" in limit and "batch" in self.kinds.values() else limit  # a batch needs one
+
+    def common_options(self, chance: float, *, keyed: bool) -> Options:
+        """Draw the options that tasks, batches and defaults all take."""
+        spec = self.some(chance, max_attempts=[1, 2, 3], retry=[None, 0, 20], expires=[15, 100], queue=["q"], priority=[-1, 2])
+        spec |= self.some(chance, keep_succeeded=[100, None], keep_failed=[100, None], keep_cancelled=[100, None])
+        spec |= self.some(chance, timeout=[600, 700], job_logs=["all", "failed", "off"])
+        for kind in self.some(chance, concurrency=[True], rate=[True]):
+            spec[kind] = self.shared[kind] if self.some(0.3, shared=[True]) else self.limit(kind, keyed=keyed)
+        return spec | (self.some(0.5, fair=[True]) if keyed else {})
+
+    def defaults(self) -> Options:
+        if self.random.random() < 0.6:
+            return {}
+        spec = self.common_options(0.15, keyed=self.keyed == self.names and "batch" not in self.kinds.values())
+        spec |= self.some(0.3, keep_result=[True], strict_steps=[True, "arguments"])
+        return spec | ({"at_most_once": True, "retry": None} if self.random.random() < 0.1 else {})
+
     def task_options(self, name: str) -> Options:
         rng = self.random
-        spec = self.some(0.25, max_attempts=[1, 2, 3], retry=[None, 0, 20], expires=[15, 100], queue=["q"])
-        spec |= self.some(0.25, concurrency=[1, 2], rate=[4, 30], keep_succeeded=[100, None], keep_cancelled=[100, None])
+        spec = self.common_options(0.25, keyed=name in self.keyed)
         spec["keep_result"] = name == "a" or rng.random() < 0.8
-        if name in self.keyed:
-            spec |= self.some(0.5, fair=[True], per_key=[True])
         if self.kinds[name] == "batch":
             spec |= {"size": rng.choice([2, 3, 5]), "wait": rng.choice([1, 10, 60])}
             return spec | (self.some(0.6, by=[True]) if name in self.keyed else {})
+        spec |= self.some(0.3, version=[2, 3], strict_steps=[True, "arguments", "arguments", "off"])
         if rng.random() < 0.15:
             spec |= {"at_most_once": True, "retry": None}
         return spec | ({"steps": self.steps[name]} if self.kinds[name] == "steps" else {})
@@ -130,7 +153,9 @@ class _Planner:
             kept = {key: value for key, value in old.items() if key in required or (chance() < 0.8 and key not in paired)}
             new = {key: value for key, value in self.task_options(name).items() if chance() < 0.5 or key in paired}
             specs[name] = kept | new
-        self.release = self.release | {"specs": specs}
+            if "version" in old:  # a lower one would leave jobs without a worker
+                specs[name]["version"] = old["version"] + ("version" in new)
+        self.release = self.release | {"specs": specs} | ({"defaults": self.defaults()} if chance() < 0.3 else {})
         return self.release
 
     def call(self) -> Options:
@@ -138,8 +163,11 @@ class _Planner:
         self.enqueued += 1
         rng, number, task = self.random, self.enqueued, self.random.choice(self.names)
         using = self.some(0.2, delay=[5, 40, 200], priority=[1], key=list(KEYS), expires=[15, 100], max_attempts=[1, 2])
+        using |= self.some(0.1, queue=["q", "default"], timeout=[800], fair=["x", "y"], connection=["commit", "rollback"])
+        if "delay" not in using:
+            using |= self.some(0.1, run_at=[5, 40])
         if using.get("key") == "debounce":  # which refuses `after` and `sequence`
-            using |= self.some(0.4, max_delay=[200])
+            using |= {} if "run_at" in using else self.some(0.4, max_delay=[200])
         else:
             if self.kinds[task] != "batch" and (sequence := self.some(0.2, sequence=["s", "s", "t"])):
                 using |= sequence | self.some(0.4, halt=[True])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -10,6 +11,7 @@ from itertools import count
 from math import inf as NEVER
 from typing import Any
 
+from applications.options import INTERVAL, LIMITS, cost, limit_name, parity
 from applications.plans import Options
 from rota import CurrentJob, ResultNotKept, Rota
 from rota.testing import Clock
@@ -20,9 +22,38 @@ LONGEST_WAIT = 60
 """The longest `wait` that any release gives a batch."""
 
 
-def parity(value: str) -> int:
-    """The key of limits, fair share and `by`."""
-    return ord(value[-1]) % 2
+@dataclass
+class Timetable:
+    """A schedule as it was saved."""
+
+    task: str
+    value: str
+    """The argument of its jobs, which names it."""
+    timing: Options
+    using: Options
+    saved: float
+    first: float
+    """One of its run times."""
+    interval: int
+
+    def has(self, at: float) -> bool:
+        is_inside = self.timing.get("start", 0) <= at - self.saved <= self.timing.get("until", NEVER)
+        return is_inside and (at - self.first) % self.interval == 0
+
+    def last(self, now: float) -> float:
+        """Return its last run time until now."""
+        now = min(now, self.saved + self.timing.get("until", NEVER))
+        at = now - (now - self.first) % self.interval
+        return at if at > self.saved and self.has(at) else -NEVER
+
+    @property
+    def catch_up(self) -> int:
+        """A run that is less than a minute late is always enqueued."""
+        return max(60, self.timing.get("catch_up", 3600))
+
+
+def seconds(at: datetime) -> float:
+    return (at - START).total_seconds()
 
 
 @dataclass(eq=False)
@@ -68,6 +99,13 @@ class Record:
     gone: bool = False
     cancelling: bool = False
     revived: bool = False
+    runs: int = 0
+    version: int | None = None
+    """The version of its last run. It is 0 if the next run takes the worker's, and `None` if we cannot know."""
+    options: Options = field(default_factory=dict)
+    """What its row must show."""
+    last_log: tuple[str, str] | None = None
+    """The line that its last run logged, and the `job_logs` of that run."""
 
 
 class Promises:
@@ -88,24 +126,48 @@ class Promises:
         """The options of the last release that has looked for jobs. Its retentions hold until the next one does."""
         self.paused: dict[str, float] = {}
         self.running: list[object] = []
-        """The partition of each call in progress."""
-        self.last_start: dict[object, float] = {}
-        self.key_sizes: dict[tuple[object, str], int | None] = {}
-        """By partition and kind of limit."""
-        self.schedules: list[tuple[str, datetime, datetime]] = []
-        """The task, start and end of each schedule that was saved."""
+        """The concurrency limit's partition of each call in progress."""
+        self.saved_up: dict[object, tuple[float, float]] = {}
+        """By partition of a rate: the most units that it had left after its last start, and the time of that."""
+        self.key_sizes: dict[object, int | None] = {}
+        """By partition."""
+        self.timetables: list[Timetable] = []
+        self.schedules: dict[tuple[str, str], Timetable] = {}
+        """The current ones, by task and value."""
+        self.scheduled: dict[tuple[str, str], float] = {}
+        """When each of them last enqueued a job."""
+        self.scheduled_runs: dict[tuple[str, str, float], str] = {}
+        """The job of each run."""
+        self.deploys = 0
         self.places = count(1)
 
     @property
     def now(self) -> float:
-        return (self.clock.now - START).total_seconds()
+        return seconds(self.clock.now)
 
     def check(self, holds: object, promise: str, job: Record | None = None, *details: object) -> None:
         if not holds:
             self.broken.append((promise, f"at {self.now:g} s: {job and job.value} {details}"))
 
-    def partition(self, task: str, value: str) -> object:
-        return task, parity(value) if self.specs[task].get("per_key") else None
+    def partition(self, task: str, kind: str, value: str) -> tuple[str, int | None] | None:
+        limit = self.specs[task].get(kind)
+        return limit and (limit_name(task, kind, limit), parity(value) if "key" in limit else None)
+
+    def is_keyed(self, task: str) -> bool:
+        spec = self.specs[task]
+        return "by" in spec or "fair" in spec or any("key" in spec.get(kind, ()) for kind in LIMITS)
+
+    def note_schedule(self, task: str, value: str, timing: Options, using: Options) -> None:
+        now, old = self.now, self.schedules.get((task, value))
+        if "cron" in timing:  # Kathmandu is an odd number of minutes ahead
+            first, interval = 60 * ("zone" in timing), 120
+        elif "zone" in timing:
+            first, interval = now + timing.get("start", 10), 86_400
+        else:
+            keeps_phase = old and {"cron", "zone", "start"}.isdisjoint(old.timing | timing)
+            first, interval = old.first if keeps_phase else now + timing.get("start", 0), INTERVAL
+        self.schedules[task, value] = Timetable(task, value, timing, using, now, first, interval)
+        self.timetables.append(self.schedules[task, value])
 
     def check_start(self, job: Record, current: CurrentJob, value: str) -> None:
         self.check(self.now >= job.earliest, "nothing starts before its time", job, job.earliest)
@@ -113,9 +175,11 @@ class Promises:
         self.check(not (job.ended and job.ours), f"nothing starts once {job.ended}", job)
         self.check(not self._is_paused(current.id), "nothing starts during a pause", job)
         self.check(not self._ahead(job), "a sequence keeps its order", job, [each.value for each in self._ahead(job)])
-        if (at := current.scheduled_at) is not None:
-            is_inside = any(task == job.task and start <= at <= until for task, start, until in self.schedules)
-            self.check(is_inside, "a schedule runs only from its start to its end", job, at)
+        self._check_options(job, current)
+        self._check_version(job, current)
+        self._check_priority(current.id)
+        if current.scheduled_at is not None:
+            self._check_scheduled(job, current, seconds(current.scheduled_at))
         if self._may_keep_outcome(job):
             return
         self.check(self._is_released(job), "a follower waits for its parents", job, [each.status for each in job.parents])
@@ -129,6 +193,8 @@ class Promises:
         first, spec = jobs[0], self.specs[jobs[0].task]
         self.check(len(jobs) <= spec["size"], "a call obeys size", first)
         self.check(not spec.get("by") or len(set(map(parity, values))) == 1, "a call obeys by", first)
+        if "cost" in spec.get("rate", ()):  # a call leaves out the items that it cannot pay for
+            return
         if len(jobs) >= spec["size"] or not all(job.group and job.group[0] is self.app and not job.started for job in jobs):
             return
         left = [each.value for each in self.jobs.values() if each.group == first.group and self._may_join(each)]
@@ -140,13 +206,17 @@ class Promises:
             self.check(self.now >= min(ends), "a batch that is not full waits", first)
 
     def check_limits(self, job: Record, value: str) -> None:
-        spec, partition = self.specs[job.task], self.partition(job.task, value)
-        spec = spec | {
-            kind: size for kind in ("rate", "concurrency") if kind in spec and (size := self.key_sizes.get((partition, kind)))
-        }
-        self.check(self.now - self.last_start.get(partition, -NEVER) >= spec.get("rate", 0) * 0.9, "a rate spaces starts", job)
-        self.check(self.running.count(partition) < spec.get("concurrency", NEVER), "a concurrency limit holds", job)
-        self.last_start[partition] = self.now
+        spec = self.specs[job.task]
+        if partition := self.partition(job.task, "concurrency", value):
+            size = self.key_sizes.get(partition) or spec["concurrency"]["size"]
+            self.check(self.running.count(partition) < size, "a concurrency limit holds", job)
+        if partition := self.partition(job.task, "rate", value):
+            rate = spec["rate"]
+            burst, units = rate.get("burst", 1), cost(value) if "cost" in rate else 1
+            left, since = self.saved_up.get(partition, (0, -NEVER))
+            left = min(burst, left + (self.now - since) / (self.key_sizes.get(partition) or rate["size"]) / 0.9)
+            self.check(left >= min(units, burst), "a rate spaces starts", job, left, units)
+            self.saved_up[partition] = left - units, self.now
 
     def check_retention(self) -> None:
         """Check a purge against the last listing, which was made before it."""
@@ -155,6 +225,7 @@ class Promises:
             if (option := f"keep_{row.status}") in self.specs[row.task]:
                 specs = (self.specs[row.task], self.stored_specs.get(row.task, {}))
                 kept = max(spec[option] or NEVER for spec in specs if option in spec)
+                kept = NEVER if row.status == "failed" and self.jobs[id].using.get("halt") else kept
                 age = (self.clock.now - row.finished_at).total_seconds()
                 self.check((id in left) == (age <= kept), "a job stays as long as its task says", self.jobs[id], age, kept)
 
@@ -163,6 +234,7 @@ class Promises:
         earlier, self.rows = self.rows, {row.id: row for row in self.app.jobs(limit=1000, oldest_first=True)}
         for id in self.rows.keys() - self.jobs.keys():
             self.jobs[id] = Record(self.rows[id].task, max_attempts=self.rows[id].max_attempts)
+            self.scheduled[self.rows[id].task, json.loads(self.rows[id].row.args)["value"]] = seconds(self.rows[id].created_at)
         for id, job in sorted(self.jobs.items()):
             row, before = self.rows.get(id), job.status
             job.gone = row is None
@@ -182,8 +254,11 @@ class Promises:
         for id, job in self.jobs.items():
             is_free = self._is_released(job) and not self._ahead(job) and not (job.gone or self._is_paused(id))
             if job.status not in FINAL and self.now >= job.latest and is_free:
-                is_excused = "rate" in self.specs[job.task] or self._may_keep_outcome(job)
+                is_excused = self._may_wait_for_rate(job, self.rows[id].row.held_by) or self._may_keep_outcome(job)
                 self.check(is_excused, "a job runs when nothing holds it", job, str(self.app.explain(id)))
+        for name, each in self.schedules.items():
+            if self.now - (last := each.last(self.now)) < each.catch_up and "key" not in each.using:
+                self.check(self.scheduled.get(name, -NEVER) >= last, "a schedule enqueues its last run", None, name, last)
         counted = Counter({str(state): number for state, number in self.app.stats().states.items()})
         self.check(+counted == Counter(str(row.status) for row in self.rows.values()), "counts equal listings")
 
@@ -199,7 +274,8 @@ class Promises:
 
     def reset(self, job: Record) -> None:
         """Note a manual retry."""
-        job.was_retried = True
+        job.was_retried, job.last_log = True, None
+        job.version = job.version or None
         job.ended, job.attempts, job.group, job.earliest, job.expiry = None, 0, None, 0, NEVER
         job.latest = NEVER if self.may_be_suspended(job) else self.now + self.slack(job)
 
@@ -215,7 +291,60 @@ class Promises:
         if not (before == "failed" and job.using.get("halt")):
             job.place = next(self.places)
         if before == "succeeded":
-            job.steps = {}
+            job.steps, job.version = {}, None
+
+    def _check_options(self, job: Record, current: CurrentJob) -> None:
+        row = self.rows[current.id].row
+        found = {name: getattr(row, name) for name in job.options}
+        self.check(found == job.options, "a job has its own options, or else its task's", job, found, job.options)
+        if "size" not in (spec := self.specs[job.task]):
+            # `drain` cannot stop a sync task, and no public name shows the timeout that a worker would apply.
+            timeout, wanted = current._attempt.timeout, job.using.get("timeout", spec.get("timeout"))
+            self.check(
+                timeout == (wanted and wanted * 1_000_000), "a job has its own timeout, or else its task's", job, timeout
+            )
+
+    def _check_version(self, job: Record, current: CurrentJob) -> None:
+        spec = self.specs[job.task]
+        deployed = spec.get("version", 1)
+        if job.version is None:
+            allowed = range(1, deployed + 1)
+        elif job.version > 1 or (job.version and job.steps):
+            allowed = [job.version]
+        else:  # a wait that it has begun may count as a saved step
+            allowed = [deployed, *([1] if job.version and "steps" in spec else [])]
+        self.check(current.version in allowed, "a job keeps the version that it began with", job, current.version, allowed)
+        job.version = current.version
+
+    def _check_priority(self, id: str) -> None:
+        def is_plain(row: Any) -> bool:
+            return row.row.fair is None and {"size", *LIMITS}.isdisjoint(self.specs[row.task])
+
+        own = self.rows[id]
+        higher = [row for row in self.rows.values() if row.status == "queued" and row.priority > own.priority and is_plain(row)]
+        passed = [self.jobs[row.id].value for row in higher if row.queue == own.queue and not self._is_paused(row.id)]
+        self.check(not (passed and is_plain(own)), "a higher priority runs first", self.jobs[id], passed)
+
+    def _check_scheduled(self, job: Record, current: CurrentJob, at: float) -> None:
+        saved = [each for each in self.timetables if (each.task, each.value) == (job.task, job.value)]
+        self.check(any(each.has(at) for each in saved), "a schedule runs only at its times", job, at)
+        late = seconds(current.enqueued_at) - at
+        self.check(any(late <= each.catch_up for each in saved), "a run is caught up only within catch_up", job, late)
+        self.check(
+            self.scheduled_runs.setdefault((job.task, job.value, at), current.id) == current.id, "a run has one job", job
+        )
+
+    def _may_wait_for_rate(self, job: Record, held_by: tuple[str, str] | None) -> bool:
+        """Return whether the job has a rate, unless its burst is enough for all runs so far and one more.
+
+        A job whose task has left a shared rate stays held until that rate admits a job.
+        """
+        if (rate := self.specs[job.task].get("rate")) is None:
+            rates = [limit_name(task, "rate", spec["rate"]) for task, spec in self.specs.items() if "rate" in spec]
+            return held_by is not None and held_by[0] in rates
+        is_exact = self.deploys == 1 and not self.key_sizes and "cost" not in rate and "size" not in self.specs[job.task]
+        claims = sum(max(each.runs, each.status in FINAL) + each.was_retried for each in self.jobs.values())
+        return not is_exact or claims >= rate.get("burst", 1)
 
     def _check_end(self, job: Record, row: Any) -> None:
         lacks_parent = any(each.status != "succeeded" or each.revived for each in job.parents) and not job.using.get("when")
@@ -228,6 +357,10 @@ class Promises:
         if row and job.status == "succeeded" and self.specs[job.task]["keep_result"]:
             with suppress(ResultNotKept):
                 self.check([self.app.get(row.id).result()] == job.results[-1:], "a job has its own result", job)
+        if row and job.last_log and job.status == job.ended != "cancelled":
+            line, mode = job.last_log
+            is_kept = any(each.text == line for each in row.logs())
+            self.check(is_kept == (mode in ("all", job.status)), "a log is kept as job_logs says", job, mode, job.status)
         for follower in self.jobs.values():
             if job in follower.parents:
                 follower.ready = max(follower.ready, job.stopped)

@@ -21,7 +21,7 @@ def played(plan: Plan, url: str | None) -> World:
         if url is not None:
             with Rota("memory://") as app, fresh_store(app, emptied(url)):
                 pass
-        elif sum(verb == "deploy" for verb, _ in plan) > 1:  # two apps cannot share a store in memory
+        elif sum(verb == "deploy" or "connection" in given for verb, given in plan) > 1:  # a store in memory cannot be shared
             url = f"sqlite:///{Path(folder, 'jobs.db')}"
         world = World(url or "memory://", plan)
         world.play()

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import logging
+import sqlite3
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
-from datetime import timedelta
+from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Any
 
+from applications.options import (
+    LIMITS,
+    declared_options,
+    effective,
+    job_options,
+    limit_name,
+    limit_size,
+    parity,
+    task_options,
+    timing_options,
+)
 from applications.plans import KEYS, Options, Plan
-from applications.promises import FINAL, NEVER, START, Promises, Record, parity
+from applications.promises import FINAL, NEVER, Promises, Record
 from rota import (
     Abandon,
     CurrentJob,
-    Every,
     Job,
     JobFailed,
-    Limit,
     MoveRefused,
     Retry,
     Rota,
@@ -36,6 +46,7 @@ ERRORS: dict[str, Callable[[], Exception]] = {
 }
 SIGNALS = ("receive", "timed")
 MESSAGE = "turn #1"
+log = logging.getLogger("applications")
 
 
 class World:
@@ -83,9 +94,8 @@ class World:
             with suppress(MoveRefused):
                 getattr(self, verb)(self.app.get(id), self.jobs[id], **options)
 
-    def _declare(self, name: str, steps: Sequence[str] = (), per_key: bool = False, **options: Any) -> Any:
-        def key(value: str) -> int:
-            return parity(value)
+    def _declare(self, name: str, options: Options) -> Any:
+        spec = self.promises.specs[name]
 
         def batch(value: list[str]) -> list[str | Exception]:
             jobs = self._begin(current_job().batch, value)
@@ -93,7 +103,9 @@ class World:
             self._meanwhile(jobs[0], value[0])
             if any(job.script[:1] == ["crash"] for job in jobs):
                 for job in jobs:
-                    is_retried = job.max_attempts > 1 and (options["retry"] is not None or job.attempts == job.max_attempts - 1)
+                    is_retried = job.max_attempts > 1 and (
+                        spec.get("retry", 5) is not None or job.attempts == job.max_attempts - 1
+                    )
                     is_split = len(jobs) > 1 and is_retried
                     self._end(job, "split" if is_split else "crash")
                 raise ERRORS["crash"]()
@@ -101,20 +113,17 @@ class World:
 
         def single(value: str) -> str:
             [job] = self._begin([current_job()], [value])
-            for step in steps:
+            for step in spec.get("steps", ()):
                 self._step(job, step)
             self._meanwhile(job, value)
             if job.script[:1] == ["continue"] and not job.using.get("output"):
                 self._continue(job, value)
+            job.last_log = f"run {job.runs}", spec.get("job_logs", "off")
+            log.warning(job.last_log[0])
             if isinstance(outcome := self._end(job), Exception):
                 raise outcome
             return outcome
 
-        options = {"name": name, "retry": 5} | options | {each: key for each in ("by", "fair") if each in options}
-        if "rate" in options:
-            options["rate"] = Limit(f"1/{options['rate']}s", key=key if per_key else None)
-        if "concurrency" in options:
-            options["concurrency"] = Limit(options["concurrency"], key=key if per_key else None)
         return self.app.batch(**options)(batch) if "size" in options else self.app.task(single, **options)
 
     def _begin(self, running: Sequence[CurrentJob], values: list[str]) -> list[Record]:
@@ -129,6 +138,7 @@ class World:
         promises.check_limits(jobs[0], values[0])
         for job in jobs:
             job.started, job.ended, job.cancelling = True, None, False
+            job.runs, job.last_log = job.runs + 1, None
         return jobs
 
     def _step(self, job: Record, name: str) -> None:
@@ -147,6 +157,12 @@ class World:
             is_next = number > job.heard if job.was_retried else number == job.heard + 1
             promises.check(number == job.heard if name in job.steps else is_next, "messages come in order, once", job, number)
             job.heard = number
+        elif name == "varying":
+            is_refused = name in job.steps and promises.specs[job.task].get("strict_steps") == "arguments"
+            if is_refused:
+                job.ended = "failed"
+            current.step(name, str, job.runs)
+            promises.check(not is_refused, "strict_steps fails a job whose step has other arguments", job)
         elif name == "gather":
             values = [f"{job.value}/{index}" for index in range(2)]
             self.child_scripts.setdefault(values[0], list(job.using.get("children", ())))
@@ -166,7 +182,7 @@ class World:
         """While this job runs, let another thread carry out the plan's next actions, and then act as a second worker."""
         if not (count := job.using.pop("meanwhile", 0)):
             return
-        self.promises.running.append(self.promises.partition(job.task, value))
+        self.promises.running.append(self.promises.partition(job.task, "concurrency", value))
         with ThreadPoolExecutor(1) as other:
             for _ in range(count):
                 if self.plan and self.plan[0][0] not in ("deploy", "jump", "wait", "finish"):
@@ -180,7 +196,7 @@ class World:
         if job.cancelling:
             job.ended = "cancelled"
         else:
-            job.attempts, job.steps = 0, {}
+            job.attempts, job.steps, job.version = 0, {}, 0
         current_job().continue_as_new(value)
 
     def _end(self, job: Record, forced: str | None = None) -> str | Exception:
@@ -204,10 +220,13 @@ class World:
         job.earliest = job.latest = now + (pause or 0)
         return ERRORS[how]()
 
-    def deploy(self, specs: dict[str, Options], **retention: int) -> None:
-        self.app = self._apps.enter_context(Rota(self.url, clock=self.promises.clock, history=False, **retention))
-        self.promises.app, self.promises.specs, self.promises.last_start = self.app, specs, {}
-        self.tasks = {name: self._declare(name, **spec) for name, spec in specs.items()}
+    def deploy(self, specs: dict[str, Options], defaults: Options | None = None, **retention: int) -> None:
+        promises, defaults = self.promises, defaults or {}
+        app = Rota(self.url, clock=promises.clock, history=False, defaults=task_options(defaults), **retention)
+        self.app = promises.app = self._apps.enter_context(app)
+        promises.specs = {name: effective(spec, defaults) for name, spec in specs.items()}
+        promises.saved_up, promises.deploys = {}, promises.deploys + 1
+        self.tasks = {name: self._declare(name, declared_options(name, spec, defaults)) for name, spec in specs.items()}
         self.retention = retention
 
     def enqueue(self, n: int, task: str, script: list[str], after: Sequence[int] = (), **using: Any) -> None:
@@ -218,7 +237,9 @@ class World:
             parents = []
             using.pop("when", None)
         own["output"] = own.get("output") and parents and promises.specs[self.jobs[parents[0].id].task]["keep_result"]
-        using |= KEYS.get(key := using.get("key"), {})
+        key, ending = using.get("key"), using.pop("connection", None)
+        options = job_options(using, promises.clock.now)
+        using = options | ({"delay": using["run_at"]} if "run_at" in using else {})
         unfinished = {id: each for id, each in self.jobs.items() if each.task == task and each.status not in FINAL}
         lasts = {"ever": NEVER, "lately": KEYS["lately"]["key_until"]}.get(key)
         holders = [
@@ -229,7 +250,14 @@ class World:
         holder, until = self.lasting_keys.get((task, key), ("", -NEVER))
 
         value = parents[0].output if own["output"] else f"v{n}"
-        handle = self.tasks[task].using(after=parents or None, **using).enqueue(value)
+        if ending == "rollback":
+            with self._transaction(ending) as connection:
+                if connection is not None:
+                    self.tasks[task].using(after=parents or None, connection=connection, **options).enqueue(value)
+            promises.check(f'"v{n}"' not in str([row.row.args for row in self.app.jobs()]), "a rollback leaves no job", None, n)
+            return
+        with self._transaction(ending) as connection:
+            handle = self.tasks[task].using(after=parents or None, connection=connection, **options).enqueue(value)
         if now < until:
             promises.check((handle.id, handle.existed) == (holder, True), "a lasting key outlasts its job", None, n)
         elif key and all(each.ours for each in unfinished.values()):
@@ -240,7 +268,7 @@ class World:
         if lasts:
             self.lasting_keys[task, key] = handle.id, now + lasts
         self.handles[n] = handle
-        job = self.jobs.setdefault(handle.id, Record(task, ours=True, born=now, place=next(promises.places)))
+        job = self.jobs.setdefault(handle.id, Record(task, ours=True, born=now, version=0, place=next(promises.places)))
         job.value, job.script, job.using = f"v{n}", list(script), using | own
         job.parents = [self.jobs[each.id] for each in parents]
         job.max_attempts = using.get("max_attempts", spec.get("max_attempts", 5))
@@ -248,13 +276,33 @@ class World:
         job.latest = now + using.get("delay", 0) + spec.get("wait", 0)
         job.expiry = job.latest + using.get("expires", spec.get("expires", NEVER))
         job.may_expire = job.expiry - (job.latest - job.earliest) * ("max_delay" in using)
-        is_keyed = not {"by", "fair", "per_key"}.isdisjoint(spec)
-        job.group = self.app, task, using.get("priority"), job.max_attempts, parity(job.value) if is_keyed else None
+        job.options = {name: using.get(name, spec.get(name, usual)) for name, usual in (("queue", "default"), ("priority", 0))}
+        job.options |= {
+            "max_attempts": job.max_attempts,
+            "fair": using.get("fair", str(parity(job.value)) if "fair" in spec else None),
+        }
+        job.group = (
+            self.app,
+            task,
+            {**job.options},
+            using.get("timeout"),
+            parity(job.value) if promises.is_keyed(task) else None,
+        )
+
+    @contextmanager
+    def _transaction(self, ending: str | None) -> Iterator[sqlite3.Connection | None]:
+        """Yield the caller's own connection, if the store is a SQLite file, and then commit or roll back."""
+        if ending is None or not self.url.startswith("sqlite:///"):
+            yield None
+            return
+        with closing(sqlite3.connect(self.url.removeprefix("sqlite:///"))) as connection:
+            yield connection
+            getattr(connection, ending)()
 
     def together(self, calls: list[Options]) -> None:
         with self.app.together():
             for call in calls:
-                self.enqueue(**{name: value for name, value in call.items() if name not in ("key", "max_delay")})
+                self.enqueue(**{name: value for name, value in call.items() if name not in ("key", "max_delay", "connection")})
 
     def cancel(self, handle: Job[Any], job: Record) -> None:
         handle.cancel()
@@ -280,10 +328,13 @@ class World:
         steps = {name: at for name, at in job.steps.items() if name.replace("asleep", "sleep") in kept}
         self.promises.look(retrying=True)
         job.steps = steps
+        if "fresh" in options or "from_step" in options:
+            job.version = None
 
     def edit(self, handle: Job[Any], job: Record, **options: Any) -> None:
         handle.edit(**options)
         job.group = None
+        job.options |= {name: value for name, value in options.items() if name != "delay"}
         if "delay" in options:
             due = self.promises.now + options["delay"]
             job.earliest = due
@@ -306,19 +357,23 @@ class World:
         else:
             (self.app.pause_task if name in self.tasks else self.app.pause)(name, until=seconds)
 
-    def schedule(self, task: str, start: int | None = None, until: int | None = None, **using: Any) -> None:
-        now = self.promises.clock.now
-        first, last = (seconds and now + timedelta(seconds=seconds) for seconds in (start, until))
-        self.promises.schedules.append((task, first or START, last or now + timedelta(days=1)))
-        self.tasks[task].using(**using).save_schedule(Every("45s", start=first, until=last), "tick")
+    def schedule(self, task: str, timing: Options, **using: Any) -> None:
+        kind, options = timing_options(timing, self.promises.clock.now)
+        value = f"tick {timing.get('name', 'default')}"
+        self.promises.note_schedule(task, value, timing, using)
+        self.tasks[task].using(**using).save_schedule(kind(**options), value)
+        listed = {(each.task, f"tick {each.name}") for each in self.app.schedules()}
+        self.promises.check(listed == self.promises.schedules.keys(), "a task has one schedule of each name", None, listed)
 
     def size(self, task: str, key_parity: int, size: int | None) -> None:
         """Give one key of a task's limits this many permits, and this many times ten seconds between starts."""
-        for kind, value in (("concurrency", size), ("rate", size and 10 * size)):
-            if self.promises.specs[task].get("per_key") and kind in self.promises.specs[task]:
-                text = value and (f"1/{value}s" if kind == "rate" else value)
-                self.app.set_limit(f"{kind} of {task} by value", text, key=key_parity)
-                self.promises.key_sizes[(task, key_parity), kind] = value
+        for kind, value in zip(LIMITS, (size, size and 10 * size), strict=True):
+            if "key" in (limit := self.promises.specs[task].get(kind, {})):
+                name = limit_name(task, kind, limit)
+                self.app.set_limit(name, value and limit_size(kind, value), key=key_parity)
+                self.promises.key_sizes[name, key_parity] = value
+                if "burst" in limit or "cost" in limit:  # the manual does not say at which size a debt is repaid
+                    self.promises.saved_up.pop((name, key_parity), None)
 
     def purge(self) -> None:
         self.promises.look()
@@ -343,8 +398,9 @@ class World:
         """Lift everything that an operator holds, and run until nothing changes. Only a halted sequence may keep jobs then."""
         for name in self.promises.paused:
             self.pause(name, 0)
-        for name in self.tasks:
-            self.app.delete_schedule(name)
+        while self.promises.schedules:
+            schedule = self.promises.schedules.popitem()[1]
+            self.app.delete_schedule(schedule.task, schedule.timing.get("name", "default"))
         self.promises.look()
         before = None
         while left := [id for id, job in self.jobs.items() if job.status not in FINAL]:
@@ -356,3 +412,6 @@ class World:
             before = progress
             self.wait(1000)
         self.promises.check_halted(left)
+        if any("keep_failed" in spec for spec in self.promises.specs.values()):  # a plan seldom purges late enough for it
+            self.jump(200)
+            self.purge()
