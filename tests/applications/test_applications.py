@@ -60,13 +60,13 @@ def blocks(size: int, quick: int, slow: int, full: int) -> list[object]:
     ]
 
 
-@pytest.mark.parametrize("seeds", blocks(20, quick=20, slow=140, full=460))
+@pytest.mark.parametrize("seeds", blocks(20, quick=20, slow=140, full=4000))
 def test_promises_hold(seeds: range) -> None:
     check(seeds)
 
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("store_url", kinds("sqlite", "postgres", "redis"), indirect=True)
-@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=40))
+@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=300))
 def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
     check(seeds, store_url)
