@@ -28,6 +28,7 @@ LIBRARIES = (
     "requests",
     "httpx",
     "aiohttp",
+    "sqlmodel",
 )
 """What these tests import besides Rota's extras."""
 NEAR_THE_INTERPRETER = ("declaration", "decorators", "replay_order", "step_replays")
