@@ -132,6 +132,7 @@ def test_jobs_with_one_key_become_one(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.slow
 def test_memory_does_not_grow_with_the_payloads(store_url: str) -> None:
     with Rota(store_url) as app:
         app.send("warm up")

@@ -152,6 +152,7 @@ def test_an_outage_is_sent_once_across_a_restart_and_then_resolved(app: Rota, ho
     assert "s3cret" not in (tmp_path / "log").read_text() + state.read_text() + json.dumps(alert)
 
 
+@pytest.mark.slow
 def test_it_runs_from_manage_py(app: Rota, hook: Webhook, tmp_path: Path) -> None:
     app.named("greet").using(run_at=LONG_AGO).enqueue()
     tasks = {"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"url": app.url}}}

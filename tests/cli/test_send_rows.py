@@ -102,6 +102,7 @@ def test_a_bad_value_size_or_limit_key_enqueues_nothing(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.quick_cases("-9")
 def test_resuming_neither_doubles_nor_skips(url: str, tmp_path: Path, number: int) -> None:
     (tmp_path / "stopping.py").write_text(STOPPING)
     (tmp_path / "rows.csv").write_text(numbers(1_500))
@@ -157,6 +158,7 @@ def test_wait_writes_each_row_with_its_outcome(app: Rota) -> None:
     assert len(Call().json("audit", "--url", app.url)["changes"]) == 1
 
 
+@pytest.mark.slow
 def test_memory_does_not_grow_with_the_rows(app: Rota, tmp_path: Path) -> None:
     def peak(count: int) -> int:
         (tmp_path / "rows.csv").write_text("n,note\n" + f"1,{'a' * 1_500}\n" * count)

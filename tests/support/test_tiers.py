@@ -37,6 +37,10 @@ def test_rare(): ...
 @pytest.mark.cases("1")
 @pytest.mark.parametrize("n", [1, 2])
 def test_some(n): ...
+
+@pytest.mark.quick_cases("1")
+@pytest.mark.parametrize("n", [1, 2])
+def test_two(n): ...
 """
 
 
@@ -56,9 +60,9 @@ def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pyte
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis] some[1]"),
-        (["-m", "slow"], "all[redis]"),
-        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare some[2]"),
+        (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis] some[1] two[1]"),
+        (["-m", "slow"], "all[redis] two[2]"),
+        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare some[2] two[2]"),
     ],
     ids=["quick", "slow", "full"],
 )

@@ -41,7 +41,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 item.add_marker(marker)
         elif _relative(item.path).startswith(("released/", "stores/")):  # the store is their subject
             item.add_marker(pytest.mark.all_stores(quick=True))
-        if _is_repetition(item) or _is_left_out(item):
+        if _is_repetition(item) or _is_left_out(item, "cases"):
             item.add_marker(pytest.mark.full)
         if _is_slow(item):
             item.add_marker(pytest.mark.slow)
@@ -69,8 +69,8 @@ def _is_repetition(item: pytest.Item) -> bool:
     return not item.get_closest_marker("all_stores")
 
 
-def _is_left_out(item: pytest.Item) -> bool:
-    cases = item.get_closest_marker("cases")
+def _is_left_out(item: pytest.Item, marker: str) -> bool:
+    cases = item.get_closest_marker(marker)
     return cases is not None and hasattr(item, "callspec") and not re.search(cases.args[0], item.callspec.id)
 
 
@@ -79,6 +79,7 @@ def _is_slow(item: pytest.Item) -> bool:
     on_server = words & {"postgres", "redis"} and "request" in fixtures
     return bool(
         item.get_closest_marker("full")
+        or _is_left_out(item, "quick_cases")
         or (item.get_closest_marker("slow_unless_smoke") and not item.get_closest_marker("smoke"))
         or (on_server and not _asks_for(item, "quick"))
         or any(word in VERSIONS and word != NEWEST for word in words)

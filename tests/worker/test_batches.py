@@ -548,6 +548,7 @@ def test_the_dashboard_enqueues_and_edits_one_item(memory):
     assert {job.result() for job in memory.jobs(status="succeeded")} >= {"2 for a", "3 for a"}
 
 
+@pytest.mark.slow
 def test_an_isolated_batch_that_hangs_is_killed_and_split():
     with batch_tasks.app as app, working(app, concurrency=1):
         together = [job.wait(60) for job in many(batch_tasks.invert, [1, 2, 4, 5])]

@@ -28,6 +28,7 @@ def test_one_that_was_killed_costs_no_attempt(isolated: Rota) -> None:
         assert job.attempt == 1
 
 
+@pytest.mark.slow
 def test_one_that_does_not_begin_its_next_task_function_is_killed(isolated: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.process_id.enqueue().wait(PATIENCE).result()
