@@ -14,7 +14,8 @@ from rota.stores.base.waiter import Waiter
 from rota.stores.lazy import LazyStore
 
 _READS = frozenset({
-    "attempts", "counts", "declared", "early_signal_bytes", "error_types", "find", "finished_counts", "followed", "followers",
+    "attempts", "counts", "declared", "early_signal_bytes", "error_types", "find", "finished_counts", "first_links",
+    "followed", "followers",
     "get", "halted_job", "kept_outcome", "last_items", "latest", "links", "logs", "overrides", "paused", "pauses", "queues",
     "read_history", "scan", "scan_from", "schedule_keys", "schedules", "sealed", "signal_waits", "steps", "stored_schedules",
     "there", "unfinished", "unfinished_counts", "unsettled_counts", "vitals", "waiting", "workers",

@@ -49,6 +49,8 @@ class Link(Struct, frozen=True, gc=False):
     """As JSON: a step's value, or with `output`, the parent's result."""
     reason: str | None = None
     """Why the parent did not succeed."""
+    arrival: Micros | None = None
+    """When a signal or message arrived, by the store's clock. It rises within a job. Rota 0.3.0 stores none."""
 
 
 @like_dataclass

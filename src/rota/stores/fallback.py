@@ -65,6 +65,7 @@ _REFUSALS = {
     "claim_items": "the store {url} does not support batches: use SQLite, Postgres or Redis",
     "dialect": "the store {url} cannot join your transaction: enqueue without a connection",
     "dump": "jobs cannot be moved from or to {url}: this store does not support transfers",
+    "first_links": "the store {url} does not support wait_any: use SQLite, Postgres or Redis",
     "keep_signal": "the store {url} does not support a signal with `keep`: retry the job, and then send the signal without it",
     "key_values": "the store {url} cannot keep the state of Celery tasks: use SQLite, Postgres or Redis",
     "permit_holders": "{url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()",

@@ -602,6 +602,13 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         """Return the first `limit` links of a job's inboxes, by name and then oldest first."""
         ...
 
+    def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
+        """Return the first link after link 0 of each of these names that has one, in any order, as of one moment.
+
+        A store with this method gives each signal and message a `Link.arrival`, which stays when the link gets another name.
+        """
+        ...
+
     def preview_reader(self) -> Reader:
         """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
         ...

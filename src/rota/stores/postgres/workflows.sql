@@ -120,8 +120,8 @@ set outcome = coalesce((:entries -> (parent::text)) ->> {end.state}, 'succeeded'
 where parent in :ids and stage || '' = 'ended' and outcome is null
 
 -- name: load_links
--- Import links: [job, name, n, parent, strict, output, outcome, result, reason, stage, position].
-insert into rota_links (job, name, n, parent, is_strict, output, outcome, result, reason, stage, position)
+-- Import links: [job, name, n, parent, strict, output, outcome, result, reason, arrival, stage, position].
+insert into rota_links (job, name, n, parent, is_strict, output, outcome, result, reason, arrival, stage, position)
 select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
-       link ->> 6, link ->> 7, link ->> 8, link ->> 9, (link ->> 10)::bigint
+       link ->> 6, link ->> 7, link ->> 8, (link ->> 9)::bigint, link ->> 10, (link ->> 11)::bigint
 from jsonb_array_elements(:entries) as link

@@ -13,7 +13,7 @@ from rota.stores.redis.client import Client, batched
 
 _PER_SCRIPT = 50
 """The server reads each value whole, so a script reads few."""
-_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
+_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None, int | None]]).decode
 
 
 class RedisPreviews:

@@ -557,6 +557,9 @@ class RedisStore:
     def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
         return workflows.take_message(self._ready(), worker, job, claim, known, inbox, wait)
 
+    def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
+        return workflows.first_links(self._client, job, names)
+
     def unread_messages(self, job: str, limit: int) -> list[Link]:
         return workflows.unread_messages(self._ready(), job, limit)
 

@@ -9,6 +9,7 @@ from itertools import islice
 from operator import attrgetter
 
 from msgspec import msgpack
+from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import NEVER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
@@ -28,11 +29,12 @@ Counters = dict[str, dict[str, int]]
 ReadLinks = Callable[..., Iterator[Link]]
 """A function like `_read_links`."""
 
-_Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]
+_Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None, Micros | None]
 _counters = msgpack.Decoder(list[list[str]]).decode
 _appended = msgpack.Decoder(Appended).decode
 _signalled = msgpack.Decoder(tuple[bool, State | None]).decode
 _posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
+_first_links = msgpack.Decoder(list[tuple[str, int, State, str | None, Micros | None]]).decode
 _KEPT_PER_SCRIPT = 100
 """Each may have a large result."""
 
@@ -155,6 +157,11 @@ def unread_messages(client: Client, job: str, limit: int) -> list[Link]:
     return list(islice(_read_links(client, job, places, min(limit, MAX_PER_SCRIPT)), limit))
 
 
+def first_links(client: Client, job: str, names: Sequence[str]) -> list[Link]:
+    found = _first_links(client.run("first_links", compact_id(job), names))
+    return [Link(job, name, n, outcome=outcome, result=result, arrival=arrival) for name, n, outcome, result, arrival in found]
+
+
 def add_links(client: Client, worker: str, job: str, claim: int, known: Sequence[Link], new: Sequence[Link]) -> Appended:
     entries = [(link.name, link.n, link.outcome, link.result) for link in new]
     return _appended(client.run("add_links", worker, compact_id(job), claim, entries, _encode_known(known)))
@@ -199,7 +206,7 @@ def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
         (
             link.name,
             link.n,
-            (link.parent and compact_id(link.parent), link.strict, link.output, link.outcome, link.result, link.reason),
+            (link.parent and compact_id(link.parent), *astuple(link)[4:]),
             (link.name, link.n) in ended,
         )
         for link in exported.links
@@ -270,11 +277,11 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         assert isinstance(found, list)
         for (name, n), packed in zip(batch, found, strict=True):
             if packed is not None:
-                parent, strict, output, outcome, result, reason = known(msgpack.decode(packed), _Link)
+                parent, strict, output, outcome, result, reason, arrival = known([*msgpack.decode(packed), None], _Link)
                 if isinstance(result, tuple):
                     shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
                     result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")
-                yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason)
+                yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason, arrival)
 
 
 def signal_waits(client: Client, limit: int) -> list[SignalWait]:

@@ -175,11 +175,12 @@ def delete_steps(run: Run, ids: list[str]) -> None:
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
     """Delete some of the steps, signals and items of these jobs."""
     for id in ids:
-        kept = [(new, value) for old, new in restart.signals for (value,) in run("take_signal", {"job_id": id, "name": old})]
+        kept = [(new, *row) for old, new in restart.signals for row in run("take_signal", {"job_id": id, "name": old})]
         for names in batches(list(restart.names)):
             run("delete_named", {"job_id": id, "names": names})
-        for name, value in kept:
+        for name, value, arrival in kept:
             run("keep_signal", {"job_id": id, "name": name, "result": value})
+            run("set_arrival", {"job_id": id, "name": name, "until": arrival})
         for name, first, last in restart.items:
             run("clear_items", {"job_id": id, "name": name, "number": first, "until": last})
     run("forget_versions", {"ids": ids})

@@ -29,7 +29,7 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps
         return Posted.FULL
     if message.posted is not None and not (yield "keep_signal", posted):
         return Posted.DUPLICATE
-    [(number,)] = yield "insert_message", inbox | {"result": message.value}
+    [(number,)] = yield "insert_message", inbox | {"result": message.value, "now": now}
     if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_message", inbox | {"number": number}

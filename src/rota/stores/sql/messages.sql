@@ -12,10 +12,10 @@ on conflict (job, name, n) do update set stage = excluded.stage
 
 -- name: insert_message
 -- Append a message to a locked inbox. The link is pending until the job has been woken.
-insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name = :name), 0), false, false, 'ended',
-    'succeeded', :result
+    'succeeded', :result, {next_arrival}
 )
 returning n
 

@@ -23,11 +23,11 @@ _FIRST_COUNTED, _MAX_COUNTED = 1_000, 1_000_000
 
 def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
     """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
-    while not (yield "insert_signal", {"ids": [job], "name": name, "result": value}):
+    while not (yield "insert_signal", {"ids": [job], "job_id": job, "name": name, "result": value, "now": now}):
         state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
         if keep and state in KEEPS_SIGNALS:
             if any(State(locked) in KEEPS_SIGNALS for _, locked in (yield "lock_finished", {"ids": [job]})):
-                return (yield from _keep_steps(job, name, value))
+                return (yield from _keep_steps(job, name, value, now))
         elif state is None or state.final:
             raise signal_refused(job, state)
         elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
@@ -50,12 +50,12 @@ def wait_links_steps(job: str, name: str) -> Steps[dict[int, State]]:
     return {n: State(outcome) for n, outcome in (yield "wait_links", {"job_id": job, "name": name})}
 
 
-def _keep_steps(job: str, name: str, value: str) -> Steps[bool]:
+def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bool]:
     """Store a signal to a finished job, whose lock makes a retry wait for the commit."""
     rejected, caught = wait_mark(name, REJECTED), wait_mark(name, ERROR)
     yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": caught}
     yield "delete_named", {"job_id": job, "names": [rejected]}
-    return bool((yield "keep_signal", {"job_id": job, "name": name, "result": value}))
+    return bool((yield "late_signal", {"job_id": job, "name": name, "result": value, "now": now}))
 
 
 def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link]) -> Appended:

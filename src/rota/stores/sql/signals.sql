@@ -1,10 +1,15 @@
 -- The named queries for signals and streams, whose links have numbers from 1 up and no parent.
 
+-- fragment: next_arrival
+-- Senders whose transactions overlap may get the same arrival. The bound on the name skips the ids of messages, which a
+-- long conversation has many of.
+coalesce((select max(arrival) + 1 from rota_links where job = :job_id and name >= ' ' and arrival >= :now), :now)
+
 -- name: insert_signal
 -- Store a signal to an unfinished job, unless it has that signal or its timeout. It takes no lock on the job. The link is pending
 -- until the job has been woken.
-insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
-select id, :name, 1, false, false, 'ended', 'succeeded', :result from rota_jobs where id in :ids
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
+select id, :name, 1, false, false, 'ended', 'succeeded', :result, {next_arrival} from rota_jobs where id in :ids
 on conflict do nothing
 returning 1
 
@@ -26,6 +31,25 @@ insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result)
 on conflict do nothing
 returning 1
+
+-- name: late_signal
+-- Store a new signal to a locked job that has finished, unless it has that signal or its timeout.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
+values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result, {next_arrival})
+on conflict do nothing
+returning 1
+
+-- name: set_arrival
+-- Give a signal that was stored anew the arrival that it had.
+update rota_links set arrival = :until where job = :job_id and name = :name and n = 1
+
+-- name: first_links
+-- For each of these names, the job's first link after link 0.
+with wanted (name) as ({listed_names})
+select {link_columns}
+from rota_links
+where job = :job_id
+  and (name, n) in (select name, (select min(n) from rota_links where job = :job_id and name = wanted.name and n > 0) from wanted)
 
 -- name: count_signal
 -- Note that a signal has woken its job.

@@ -621,6 +621,9 @@ class SqlStore:
         found = self._database.read("unread_messages", {"job_id": job, "name": inbox_name(""), "limit": limit})
         return list(map(workflows.link, found))
 
+    def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
+        return list(map(workflows.link, self._database.read("first_links", {"job_id": job, "names": list(names)})))
+
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
         return self.append_links(worker, job, claim, (), links, durable) is Appended.SAVED
 

@@ -132,9 +132,9 @@ def claim_params(worker: str, job: str, claim: int) -> Params:
 
 def link(row: Row) -> Link:
     """Convert a link's row. Only a link that has ended has an outcome, and the lack of one then means a deleted parent."""
-    job, name, n, parent, strict, output, stage, outcome, result, reason = row
+    job, name, n, parent, strict, output, stage, outcome, result, reason, arrival = row
     if stage not in ("ended", "counted"):
         return Link(job, name, n, parent, bool(strict), bool(output))
     if outcome is None:
         outcome, reason = State.CANCELLED, DELETED
-    return Link(job, name, n, parent, bool(strict), bool(output), State(outcome), result, reason)
+    return Link(job, name, n, parent, bool(strict), bool(output), State(outcome), result, reason, arrival)

@@ -17,7 +17,7 @@
 select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1
 
 -- fragment: link_columns
-job, name, n, parent, is_strict, output, stage, outcome, {result}, reason
+job, name, n, parent, is_strict, output, stage, outcome, {result}, reason, arrival
 
 -- name: links
 -- A page of a job's links.
@@ -143,9 +143,9 @@ where job in :ids and name > ''
 delete from rota_links where job = :job_id and name in :names
 
 -- name: take_signal
--- Delete a signal, but no timeout, and return its value.
+-- Delete a signal, but no timeout, and return its value and arrival.
 delete from rota_links where job = :job_id and name = :name and n = 1 and outcome = 'succeeded'
-returning result
+returning result, arrival
 
 -- name: wait_links
 -- The wait with this name, and its signal or timeout.

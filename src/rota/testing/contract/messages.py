@@ -62,7 +62,33 @@ def continued(args: str = "[[2],{}]", **fields: Any) -> Snoozed:
     return Snoozed(0, continuation=Continuation(args, **fields))
 
 
+def arrivals(store: ExtendedStore, job: str, *names: str) -> dict[str, int | None]:
+    return {link.name: link.arrival for link in store.first_links(job, names)}
+
+
 class Messages:
+    def test_signals_and_messages_arrive_in_one_order_whatever_the_clock_does(self, store: Store) -> None:
+        store = having(store, "post", "first_links")
+        job = running(store, worker := join(store))
+        assert store.save_step(worker, job.id, job.claim, OK, "{}", now=NOW)
+        assert store.first_links(job.id, [OK, INBOX]) == []
+        post(store, job.id, 1)
+        store.signal(job.id, OK, "true", NOW - 5)
+        post(store, job.id, 2)
+        store.signal(job.id, late := wait_name("late"), "true", NOW + 50)
+        assert arrivals(store, job.id, OK, INBOX, late, wait(1)) == {INBOX: NOW, OK: NOW + 1, late: NOW + 50}
+        take(store, worker, job, 1)
+        assert arrivals(store, job.id, INBOX, wait(1)) == {wait(1): NOW, INBOX: NOW + 2}
+        assert store.first_links(job.id, [INBOX]) == store.links(job.id, 1, INBOX)
+
+    def test_arrivals_survive_a_transfer_and_go_on_rising(self, store: Store) -> None:
+        store = having(store, "post", "first_links")
+        job = queued(store)
+        store.signal(job, OK, "true", NOW + 7)
+        reload(store)
+        post(store, job, 1)
+        assert arrivals(store, job, OK, INBOX) == {OK: NOW + 7, INBOX: NOW + 8}
+
     def test_each_message_is_taken_once_in_order(self, store: Store) -> None:
         store = having(store, "post")
         job = running(store, worker := join(store))

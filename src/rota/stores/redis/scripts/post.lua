@@ -11,7 +11,7 @@ local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last',
 if (size or 0) + #value + MESSAGE_SIZE > max_size then return done(record('full', job[STATE])) end
 require_version(SIGNALS_VERSION)
 if posted then Links.add(id, posted, 1, {nil, false, false, 'succeeded'}) end
-Links.add(id, inbox, (last or 0) + 1, {nil, false, false, 'succeeded', value})
+Links.add(id, inbox, (last or 0) + 1, Links.arriving(id, value))
 job[LINKED] = true
 Settle.wake(id, job)
 save(id, job)

@@ -15,7 +15,7 @@ if earlier then
 end
 require_version(SIGNALS_VERSION)
 if keeps then Dependencies.delete_named(id, step .. REJECTED) end
-Links.add(id, name, 1, {nil, false, false, 'succeeded', value})
+Links.add(id, name, 1, Links.arriving(id, value))
 job[LINKED] = true
 Settle.wake(id, job)
 save(id, job)

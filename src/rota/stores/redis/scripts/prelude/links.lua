@@ -16,7 +16,7 @@ function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(
 
 -- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields. A
 -- shared result is an array of its digest.
-local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
+local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON, ARRIVAL = 1, 2, 3, 4, 5, 6, 7
 
 -- See `rota.model.workflows.VERSION_LINK`.
 local VERSION_LINK = '\31version'
@@ -28,8 +28,9 @@ local INBOX, POSTED, CONTINUED, MESSAGE_SIZE = '\31inbox\0310', '\31posted\31', 
 function Links.key(id) return base .. ':links:' .. id end
 
 -- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`. The
--- empty name also has `steps`, the highest order so far. An inbox has its `size`, and an inbox or stream may have the number of
--- its `first` link. The ids of messages, which every read of the steps would have to pass, share one `count`.
+-- empty name also has `steps`, the highest order so far, and the last `arrival`. An inbox has its `size`, and an inbox or stream
+-- may have the number of its `first` link.
+-- The ids of messages, which every read of the steps would have to pass, share one `count`.
 function Links.counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
@@ -69,7 +70,7 @@ function Links.load(id, field)
   return packed and cmsgpack.unpack(packed)
 end
 
-function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
+function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, ARRIVAL)) end
 
 -- Return whether a job has each of these links, as [name, n, outcome, digest]. Without a digest, any result will do.
 function Links.has_all(id, job, known)
@@ -169,6 +170,11 @@ function Links.set_outcome(id, field, link, outcome, result, reason)
   Links.save(id, field, link)
 end
 
+local function last_arrival(id) return tonumber(call('HGET', Links.counts_key(id), '\0arrival')) or -1 end
+
+-- Return the link of a signal or message that arrives now.
+function Links.arriving(id, value) return {nil, false, false, 'succeeded', value, nil, math.max(now, last_arrival(id) + 1)} end
+
 -- Store a new link. The links of one name must be added in the order of their numbers.
 function Links.add(id, name, n, link)
   local field, counts = Links.field(name, n), Links.counts_key(id)
@@ -177,6 +183,7 @@ function Links.add(id, name, n, link)
     link[LINK_RESULT] = Links.result(link[PARENT], link[LINK_RESULT])
   end
   Links.save(id, field, link)
+  if link[ARRIVAL] and link[ARRIVAL] > last_arrival(id) then call('HSET', counts, '\0arrival', link[ARRIVAL]) end
   if name:sub(1, #POSTED) == POSTED then return call('HINCRBY', counts, POSTED .. '\0count', 1) end
   if n > 0 then call('HSET', counts, name .. '\0last', n) end
   if link[PARENT] then
