@@ -346,3 +346,51 @@ def test_a_move_takes_stored_schedules_and_pauses_along(urls, clock):
         assert [str(event) for event in drain_through(target, hours=1)] == ["ran poll"]
     with Rota(emptied(urls[1])) as empty:
         assert empty.schedules() == []
+
+
+@pytest.mark.parametrize("how", ["schedule", "save_schedule"])
+@pytest.mark.parametrize(
+    ("interval", "ago", "first", "missed"),
+    [("1w", 0, [0], 0), ("1w", 1, [-1], 0), ("1w", 120, [], 1), ("10min", 25, [-5], 2), ("1h", 24 * 60 + 30, [], 0)],
+    ids=["now", "just passed", "too late", "several in time", "long ago"],
+)
+@pytest.mark.cases("sqlite|just passed")
+def test_a_first_run_that_has_passed_is_enqueued_or_missed(clocked, how, interval, ago, first, missed):
+    poll, runs = recorder(clocked)
+    getattr(poll, how)(Every(interval, start=START - timedelta(minutes=ago)))
+    clocked.drain()
+    assert ([at for at, _ in runs], clocked.schedules()[0].missed) == (first, missed)
+
+
+def test_a_new_start_that_has_just_passed_runs_and_the_same_one_does_not_repeat(clocked, clock):
+    poll, runs = recorder(clocked)
+    for timing in (Every("1w", start=START), Every("2w", start=START), Every("2w", start=START + timedelta(minutes=2))):
+        clock.move(minutes=1)
+        poll.save_schedule(timing)
+        clocked.drain()
+    assert [at for at, _ in runs] == [0, 2]
+
+
+def test_due_runs_that_a_new_timing_replaces_are_missed(clocked, clock):
+    poll, _ = recorder(clocked)
+    poll.save_schedule(Every("1h"))
+    clock.move(hours=2)
+    poll.save_schedule(Every("1d"))
+    assert clocked.schedules()[0].missed == 2
+
+
+@pytest.mark.parametrize("how", ["schedule", "save_schedule"])
+def test_schedules_go_on_after_the_clock_was_far_ahead(store_url, monkeypatch, how):
+    monkeypatch.setattr(stored_schedules, "_SCAN_BATCH", 2)
+    time = [START]
+    with Rota(store_url, clock=lambda: time[0]) as app:
+        poll, runs = recorder(app)
+        for feed in range(4):
+            getattr(poll, how)(Every("1h", name=f"feed-{feed}"), feed)
+        for hours in (0, 24 * 365, 0.5, 1.5):
+            runs.clear()
+            time[0] = START + timedelta(hours=hours)
+            app.drain()
+            if not hours:
+                app.pause_schedule(poll, "feed-1")
+        assert sorted(runs) == [(90, 0), (90, 2), (90, 3)]

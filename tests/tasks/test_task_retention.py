@@ -4,9 +4,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rota import Abandon, ConfigError, NotSupported, Rota, State
+from rota import Abandon, ConfigError, NotSupported, Rota, Snooze, State, current_job
 from rota.admin import retention
 from rota.admin.transfer import move
+from rota.model import NEVER
 from rota.stores.sql import retention as sql_retention
 from rota.testing import Clock, assert_not_enqueued, fresh_store
 from support.stores import kinds
@@ -77,7 +78,7 @@ def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clo
             clock.move(seconds=1)
         last = app.now() - 10**6
         clock.move(days=2)
-        ages, own = retention.periods(app.store, app.settings.ages, None, {})
+        ages, own = retention.periods(app.store, app.settings.ages, None, {}, app.now())
         assert retention.prunable(app.store, ages, app.now(), own)[State.SUCCEEDED] == 14
         assert [retention.prune(app.store, ages, 3, app.now(), own)[State.SUCCEEDED] for _ in range(6)] == [3, 3, 3, 3, 2, 0]
         assert left(app) == [("pay", "succeeded")] * 14
@@ -184,3 +185,32 @@ def test_map_goes_by_the_retention_of_its_task():
 def test_an_invalid_period_is_refused():
     with pytest.raises(ConfigError, match="keep_failed"):
         declare(Rota("memory://"), "pay", keep_failed="soon")
+
+
+@every_store
+def test_a_first_retention_shortens_nothing_while_a_worker_follows_the_app(store_url):
+    with Rota(store_url) as new, Rota(store_url) as old:
+        declare(old, "pay").enqueue_many([(False,), (True,)])
+        declare(new, "pay", keep_failed=0.001, keep_succeeded="90d")
+        with working(old):
+            eventually(lambda: left(old) == [("pay", "failed"), ("pay", "succeeded")])
+            assert sum(new.purge().values()) == 0
+            new.drain()
+            assert new.store.retentions() == {"pay": {State.FAILED: NEVER, State.SUCCEEDED: 90 * 86_400 * 10**6}}
+        new.drain()
+        assert new.purge()[State.FAILED] == 1
+
+
+@pytest.mark.all_stores(quick=True)
+def test_a_job_that_keeps_snoozing_keeps_its_errors_and_its_last_snoozes(store_url, clock):
+    with Rota(store_url, clock=clock) as app:
+
+        @app.task(name="poll", retry=0)
+        def poll() -> None:
+            raise ValueError("once") if current_job().attempt == 1 else Snooze(0)
+
+        job = poll.enqueue()
+        for _ in range(105):
+            app.run_one()
+            clock.move(seconds=5)
+        assert [(row.claim, row.outcome) for row in job.attempts()] == [(1, "again"), *((n, "snoozed") for n in range(6, 106))]

@@ -12,17 +12,20 @@ from rota.rules import pruning
 from rota.rules.options import MAX_INT32
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.tasks.declarations import with_longest
 from rota.tasks.task import Task
 
 Ages = Mapping[State, Micros]
 
 
 def periods(
-    store: Store, usual: Ages, given: Ages | None, tasks: Mapping[str, Task[..., Any, Any]]
+    store: Store, usual: Ages, given: Ages | None, tasks: Mapping[str, Task[..., Any, Any]], now: Micros | None
 ) -> tuple[Ages, dict[str, Retention]]:
     """Return the `ages` and the tasks' own retentions of a purge. With `given` ages it covers only their states."""
     own: dict[str, Retention] = dict(extended(store).retentions())
-    own |= {name: pruning.longest([task.retention, own.get(name, {})]) for name, task in tasks.items() if task.retention}
+    for row in with_longest(store, [task for task in tasks.values() if task.retention], own, now):
+        stored = own.get(row.name, {})
+        own[row.name] = {**stored, **{state: max(age, stored.get(state, 0)) for state, age in row.retention.items()}}
     return pruning.with_own_states(usual, own.values()) if given is None else given, own
 
 

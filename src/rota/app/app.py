@@ -699,8 +699,12 @@ class Rota:
             self.schedule_registry,
             self.settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
-            stored_schedules=stored_schedules.StoredSchedules(self.hooks, self.max_payload, self.tasks),
+            stored_schedules=stored_schedules.StoredSchedules(self.hooks, self.max_payload, self.tasks, self._clock_scan),
         )
+
+    @cached_property
+    def _clock_scan(self) -> stored_schedules.ClockScan:
+        return stored_schedules.ClockScan()
 
     def beside(self, **options: Unpack[EmbeddedWorkerOptions]) -> EmbeddedWorker[Self]:
         """Embedded worker: run a worker in this process during a `with` or `async with` block.
@@ -1210,14 +1214,18 @@ class Rota:
         own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
         steps. That takes a few seconds per 100,000 jobs.
         """
-        periods, own = admin.retention.periods(self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        periods, own = admin.retention.periods(
+            self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+        )
         return admin.jobs.purge(self._admin_store, periods, self.now(), own=own)
 
     apurge = async_variant(purge)
 
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
-        periods, own = admin.retention.periods(self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks)
+        periods, own = admin.retention.periods(
+            self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+        )
         return admin.retention.prunable(self._admin_store, periods, self.now(), own)
 
     apurgeable = async_variant(purgeable)

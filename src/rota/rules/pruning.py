@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import json
 
@@ -41,12 +41,14 @@ def with_own_states(ages: Mapping[State, Micros], own: Iterable[Retention]) -> d
     return dict(ages) | {state: NEVER for each in own for state, age in each.items() if age != NEVER and state not in ages}
 
 
-def longest(declared: Iterable[Retention]) -> dict[State, Micros]:
-    """Return the longest of these retentions for each state that one of them names."""
-    found: dict[State, Micros] = {}
-    for each in declared:
-        found |= {state: max(age, found.get(state, 0)) for state, age in each.items()}
-    return found
+def longest(declared: Sequence[Retention], ages: Mapping[State, Micros]) -> dict[State, Micros]:
+    """Return the longest of these retentions for each state that one of them names. The others follow the app's `ages` there.
+
+    >>> longest([{State.FAILED: 3}, {}], {State.FAILED: 60, State.SUCCEEDED: 60})[State.FAILED]
+    60
+    """
+    states = {state: ages.get(state, NEVER) for each in declared for state in each}
+    return {state: max(each.get(state, usual) for each in declared) for state, usual in states.items()}
 
 
 def rules(ages: Mapping[State, Micros], own: Mapping[str, Retention]) -> dict[str, PruneRule]:

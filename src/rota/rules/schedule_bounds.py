@@ -58,3 +58,8 @@ def split_bounds(expression: str) -> tuple[str, str | None, str | None]:
     """
     found = _BOUNDED.fullmatch(expression) if isinstance(expression, str) else None
     return (expression, None, None) if found is None else (found[1], found[2], found[3])
+
+
+def start_of(expression: str) -> Micros | None:
+    """Return the start of a stored expression, if it has one."""
+    return bounds_of(split_bounds(expression)[1], None).start

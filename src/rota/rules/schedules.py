@@ -22,7 +22,7 @@ from rota.model.jobs import NO_MORE_RUNS
 from rota.rules import cron as cron_rules
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every, parse_every
-from rota.rules.schedule_bounds import split_bounds
+from rota.rules.schedule_bounds import split_bounds, start_of
 
 Timing = Cron | Every
 
@@ -30,7 +30,7 @@ GRACE: Micros = 60 * SECOND
 """A schedule that is less than this far behind enqueues every run. A longer lag means that no worker was running."""
 _MIN_RETENTION: Micros = 7 * 86_400 * SECOND
 """The minimum time that a schedule is kept after a run that no worker enqueued."""
-_MAX_CLOCK_SKEW: Micros = 3 * 3_600 * SECOND
+MAX_CLOCK_SKEW: Micros = 3 * 3_600 * SECOND
 """A clock that is set back by more than this is treated as corrected, as in Debian's cron, and the schedule restarts."""
 _MAX_MISSED_COUNTED = 10_000
 """The most missed runs that are counted in one step."""
@@ -65,15 +65,21 @@ def advance(
     An expression stays active for all workers while the worker that activated it is in `alive`, so that old and new code do not
     alternate. A new expression takes effect from now, once the old one has no runs due.
     """
-    if row is None or (clock_was_corrected(row, now) and not row.paused):
+    if row is None:
         return Advance(new_schedule(task, cron, worker, now))
     if row.next_at > now and differs(cron, row) and row.worker not in alive:
         return Advance(retimed(row, cron, worker, now))
-    return None if row.next_at > now else advance_due(row, cron.catch_up, now)
+    return next_step(row, cron.catch_up, now)
 
 
-def advance_due(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance:
-    """Return the next step of a schedule that is due."""
+def next_step(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance | None:
+    """Return the next step of a schedule, declared or stored, or `None` if it has none yet."""
+    if clock_was_corrected(row, now) and not row.paused:
+        return Advance(
+            _advanced_to(ScheduleRow(row.task, row.name, row.cron, row.zone, row.worker, now, now, now), catch_up, now)
+        )
+    if row.next_at > now:
+        return None
     run_at = _latest_run(row, now) if overdue(row, now) else row.next_at
     advanced, missed = _advanced_to(row, catch_up, run_at), row.missed + _runs_before(row, run_at)
     if now - run_at > max(catch_up, GRACE):
@@ -82,24 +88,44 @@ def advance_due(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance:
 
 
 def new_schedule(task: str, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
-    """Return a schedule that starts now, with no earlier runs due."""
-    row = ScheduleRow(task, cron.name, cron.expression, cron.zone, worker, settled_at=now, next_at=now, keep_until=now)
-    return _advanced_to(row, cron.catch_up, now)
+    """Return a schedule that starts now, or at its `start` if that has just passed. Its first run is then late like any other.
+
+    A `start` that lies several runs back, and beyond `catch_up`, only sets the times of the runs to come.
+    """
+    row = _starting_after(task, cron, worker, now)
+    if (start := start_of(cron.expression)) is None or start > now:
+        return row
+    late = _advanced_to(row, cron.catch_up, start - 1)
+    return late if now - late.next_at <= max(cron.catch_up, GRACE) or _next_run(late, late.next_at) > now else row
+
+
+def _starting_after(task: str, cron: Timing, worker: str, time: Micros) -> ScheduleRow:
+    row = ScheduleRow(task, cron.name, cron.expression, cron.zone, worker, settled_at=time, next_at=time, keep_until=time)
+    return _advanced_to(row, cron.catch_up, time)
 
 
 def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
     """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause.
 
-    If only its end has moved, it also keeps its next run, and an interval its phase.
+    If only its end has moved, it also keeps its next run, and an interval its phase. Otherwise its due runs count as missed.
     """
     if _without_end(row.cron, row.zone) == _without_end(cron.expression, cron.zone) and not clock_was_corrected(row, now):
         moved = replace(row, cron=cron.expression, worker=worker)
         if row.ended:
             return resumed(paused(moved), cron.catch_up, now)
         return moved if row.paused else _advanced_to(moved, cron.catch_up, row.settled_at)
-    fresh = new_schedule(row.task, cron, worker, _restart_at(row, now))
-    fresh = replace(fresh, last_at=row.last_at, missed=row.missed, runs=row.runs)
+    start = start_of(cron.expression)
+    starts_anew = start is not None and start != start_of(row.cron) and start > (row.last_at or 0)
+    fresh = (new_schedule if starts_anew else _starting_after)(row.task, cron, worker, _restart_at(row, now))
+    fresh = replace(fresh, last_at=row.last_at, missed=row.missed + _due_runs(row, now), runs=row.runs)
     return paused(fresh) if row.paused else fresh
+
+
+def _due_runs(row: ScheduleRow, now: Micros) -> int:
+    try:
+        return _runs_before(row, now + 1) if row.next_at <= now else 0
+    except ConfigError:  # this process lacks its time zone, but may replace it
+        return 1
 
 
 def _without_end(expression: str, zone: str) -> tuple[object, ...]:
@@ -148,7 +174,7 @@ def overdue(row: ScheduleRow, now: Micros) -> bool:
 
 def clock_was_corrected(row: ScheduleRow, now: Micros) -> bool:
     """Return whether the schedule was last advanced by a clock that was far ahead."""
-    return row.settled_at > now + _MAX_CLOCK_SKEW
+    return row.settled_at > now + MAX_CLOCK_SKEW
 
 
 def _restart_at(row: ScheduleRow, now: Micros) -> Micros:

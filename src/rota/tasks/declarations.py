@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -20,25 +20,32 @@ Tasks = Iterable[Task[..., Any, Any]]
 
 
 def declare(store: Store, tasks: Tasks, now: Micros | None) -> None:
-    """Store the tasks' defaults. A retention is not shortened or removed while a live worker declares a longer one."""
-    store.declare(_with_longest(store, declarations(tasks), extended(store).retentions(), now))
+    """Store the tasks' defaults. A retention is not shortened while a live worker keeps the task's jobs for longer."""
+    store.declare(with_longest(store, list(tasks), extended(store).retentions(), now))
 
 
 def settle_retentions(store: Store, tasks: Tasks, now: Micros | None) -> dict[str, Retention]:
     """Like `declare`, for those tasks whose retention differs from the stored one. Return all that are stored then."""
     stored: dict[str, Retention] = dict(extended(store).retentions())
-    differing = declarations(task for task in tasks if task.retention != stored.get(task.name, {}))
-    if changed := [row for row in _with_longest(store, differing, stored, now) if row.retention != stored.get(row.name, {})]:
+    differing = [task for task in tasks if task.retention != stored.get(task.name, {})]
+    if changed := [row for row in with_longest(store, differing, stored, now) if row.retention != stored.get(row.name, {})]:
         store.declare(changed)
     return stored | {row.name: row.retention for row in changed}
 
 
-def _with_longest(store: Store, rows: list[TaskRow], stored: Mapping[str, Retention], now: Micros | None) -> list[TaskRow]:
-    if all(row.retention == stored.get(row.name, row.retention) for row in rows):
+def with_longest(
+    store: Store, tasks: Sequence[Task[..., Any, Any]], stored: Mapping[str, Retention], now: Micros | None
+) -> list[TaskRow]:
+    """Return the tasks' declarations, each with the longest retention that it has here or in a live worker."""
+    rows = declarations(tasks)
+    if all(row.retention == stored.get(row.name, {}) for row in rows):
         return rows
     current = store.vitals().now if now is None else now
-    live = [worker.retentions for worker in store.workers() if worker.lease_until > current]
-    return [replace(row, retention=longest([row.retention, *(each.get(row.name, {}) for each in live)])) for row in rows]
+    live = [(set(each.tasks), each.retentions) for each in store.workers() if each.lease_until > current and not each.trouble]
+    for at, task in enumerate(tasks):
+        others = [own.get(task.name, {}) for known, own in live if task.name in known]
+        rows[at] = replace(rows[at], retention=longest([task.retention, *others], task.client.app.settings.ages))
+    return rows
 
 
 def kept_of_unknown(store: Store, task: str, usual: frozenset[State]) -> frozenset[State]:

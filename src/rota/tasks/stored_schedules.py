@@ -17,7 +17,7 @@ from rota.errors import ConfigError
 from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule, TaskRow
 from rota.rules.options import DEFAULTS
 from rota.rules.schedule_options import inherited, updated
-from rota.rules.schedules import advance_due, with_run
+from rota.rules.schedules import MAX_CLOCK_SKEW, clock_was_corrected, next_step, with_run
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import Locked
 from rota.stores.shared.chunks import MAX_CHARACTERS
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 log = logging.getLogger("rota")
 _BATCH = 250
 _MAX_WARNINGS = 1_000
+_SCAN_BATCH = 1_000
+_SCAN_INTERVAL: Micros = 86_400 * SECOND
 
 
 class TaskOptions:
@@ -78,10 +80,37 @@ def _fair_key(task: Task[..., Any, Any], job: NewJob) -> str | None:
     return task.fair.add_to(replace(job, fair=None), *task.signature.decode(job.args)).fair
 
 
+class ClockScan:
+    """Finds the schedules that were advanced while the store's clock was far ahead. Those are not due, so it reads them all.
+
+    It does so at first, when it sees the clock set back, and daily, for a jump that it did not see.
+    """
+
+    def __init__(self) -> None:
+        self._began = self._latest = -_SCAN_INTERVAL
+        self._after: ScheduleKey | None = None
+
+    @property
+    def is_running(self) -> bool:
+        return self._after is not None
+
+    def next_page(self, store: ExtendedStore, now: Micros) -> list[StoredSchedule]:
+        if now < self._latest - MAX_CLOCK_SKEW or (not self.is_running and now >= self._began + _SCAN_INTERVAL):
+            self._began, self._latest, self._after = now, now, ("", "")
+        self._latest = max(self._latest, now)
+        if (after := self._after) is None:
+            return []
+        keys = store.schedule_keys(_SCAN_BATCH, after)
+        found = [each for each in store.stored_schedules(keys) if clock_was_corrected(each.state, now)]
+        self._after = keys[-1] if len(keys) == _SCAN_BATCH else None
+        return found
+
+
 class StoredSchedules:
     """Used by one thread at a time."""
 
-    def __init__(self, hooks: Hooks, max_payload: int, tasks: Mapping[str, Task[..., Any, Any]] | None = None) -> None:
+    def __init__(self, hooks: Hooks, max_payload: int, tasks: Mapping[str, Task[..., Any, Any]], scan: ClockScan) -> None:
+        self._scan = scan
         self._tasks = tasks
         self._hooks = hooks
         self._max_payload = max_payload
@@ -100,6 +129,13 @@ class StoredSchedules:
         self._passed += len(page.due) - advanced
         if len(page.due) == _BATCH:
             return 0
+        if page.next_at is not None:
+            ahead = self._scan.next_page(store, page.now)
+            restarts = [run for each in ahead if (run := self._next_run(each, options, False, page.now)) is not None]
+            if restarts and (count := self._enqueue(store, restarts, now)):
+                log.warning("the store's clock was set back, so %d of the stored schedules start again from now", count)
+                self._advanced = True
+            self._advanced |= self._scan.is_running
         passed, again = self._passed, self._advanced
         self._passed, self._advanced = 0, False
         if again:
@@ -109,9 +145,11 @@ class StoredSchedules:
 
     def _next_run(self, schedule: StoredSchedule, options: TaskOptions, is_declared: bool, now: Micros) -> ScheduledRun | None:
         try:
-            step = advance_due(schedule.state, schedule.catch_up, now)
+            step = next_step(schedule.state, schedule.catch_up, now)
         except ConfigError as error:  # this worker lacks its time zone
             self._warn(schedule, f"is left to other workers: {error}")
+            return None
+        if step is None:
             return None
         if is_declared:
             self._warn(schedule, "is skipped, because the code declares a schedule of that name: delete the stored one")

@@ -12,7 +12,7 @@ from rota.errors import StoreUnavailable
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
-from rota.tasks.stored_schedules import StoredSchedules
+from rota.tasks.stored_schedules import ClockScan, StoredSchedules
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.registration import Registration
@@ -40,7 +40,7 @@ class Scheduler:
         fail: Callable[[str], None],
     ) -> None:
         self._app = app
-        self._stored = StoredSchedules(app.hooks, app.max_payload, app.tasks)
+        self._stored = StoredSchedules(app.hooks, app.max_payload, app.tasks, ClockScan())
         self._store = store
         self._registration = registration
         self._poll = poll

@@ -286,7 +286,7 @@ returning id
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- A job without a wait keeps its due time.
+-- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
 -- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
@@ -323,6 +323,10 @@ with owned as materialized (
     select id, claim, claim - excused, :worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
            entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
     from owned
+), forgotten as (
+    delete from rota_attempts as a
+    where job = any(array(select id from owned where claim > 100)) and outcome in ('snoozed', 'released')
+      and claim <= ((:ends -> (job::text)) ->> {end.claim})::integer - 100
 )
 select id from owned
 

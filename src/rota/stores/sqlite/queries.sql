@@ -205,11 +205,17 @@ delete from rota_jobs where rowid in (select j.rowid from {current_claims} and {
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- A job without a wait keeps its due time.
+-- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
 -- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 select json_group_array(json_array(j.id)) as packed
 from {current_claims};
 {record_attempt};
+delete from rota_attempts
+where (job, claim) in (
+    select a.job, a.claim
+    from (select j.id, j.claim - 100 as until from {current_claims} and j.claim > 100) as old cross join rota_attempts as a
+    where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
+);
 {insert_finished} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
 from {current_claims} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);

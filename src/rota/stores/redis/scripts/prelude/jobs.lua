@@ -230,11 +230,15 @@ local function record_cause(id, claim, cause)
   call('HSET', texts_key(id), CAUSES, (before and before:sub(1, -2) .. ',' or '{') .. '"' .. claim .. '":"' .. cause .. '"}')
 end
 
--- Record the outcome of an unsuccessful attempt.
+-- Record the outcome of an unsuccessful attempt. A snooze or release before the last 100 records is forgotten.
 local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
   if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
-  call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace))
+  if call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace)) > 100 then
+    local old = call('LINDEX', attempts_key(id), -101)
+    local ended = cmsgpack.unpack(old)[5]
+    if ended == 'snoozed' or ended == 'released' then call('LREM', attempts_key(id), 1, old) end
+  end
 end
 
 -- Move an unfinished job to a final state, with an optional reason, and save it.
