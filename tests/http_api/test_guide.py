@@ -91,6 +91,20 @@ def test_a_job_is_enqueued_and_its_result_read(folder, server, prefix, worker):
             assert process.wait(60) == 0
 
 
+@pytest.mark.slow
+def test_tenants_are_kept_apart(folder):
+    (folder / "accounts.py").write_text("def tenant_of_token(header): return header or None")
+    port, path = free_port(), "/v1/tasks/export/jobs"
+    with (
+        running(folder, f"uvicorn tenants_api:api --port {port}"),
+        httpx.Client(base_url=f"http://127.0.0.1:{port}", headers={"Authorization": "acme"}, trust_env=False) as client,
+    ):
+        location = eventually(lambda: client.post(path, json={"kwargs": {"month": "2030-01"}})).headers["location"]
+        assert client.get(location).json()["kwargs"] == {"tenant": "acme", "month": "2030-01"}
+        assert client.get(location, headers={"Authorization": "bakery"}).status_code == 404
+        assert client.post(path, json={"args": ["bakery", "2030-01"]}).status_code == 403
+
+
 @pytest.mark.parametrize("token", [None, "short"])
 def test_the_command_needs_a_token(token):
     result = CliRunner().invoke(api, ["--app", "tasks:app"], env={"ROTA_API_TOKEN": token})

@@ -2,6 +2,7 @@
 
 import json
 import re
+from itertools import combinations
 
 import jsonschema_rs
 import pytest
@@ -12,6 +13,7 @@ from starlette.testclient import TestClient
 from http_api.catalog import declare
 from rota import Rota
 from rota.http import Api, Grant
+from rota.http.enqueue import CallOptions
 from rota.http.routes import ROUTES
 
 
@@ -116,3 +118,38 @@ def test_the_server_is_the_prefix_of_the_mount(app):
     with TestClient(host) as client:
         assert client.get("/my jobs/openapi.json").json()["servers"] == [{"url": "/my%20jobs"}]
     assert document_of(app)["servers"] == [{"url": "/"}]
+
+
+ID = "0198c0de-0000-7000-8000-000000000000"
+VALUES = [None, True, False, -1, 0, 1, 1.5, 2**31, "", "a", "a\n", "a" * 201, "0s", "1h30m", "2 days", "PT5M", "5 moons", ID]
+VALUES += ["started", "forever", "ended", "2030-01-02T03:04:05Z"]
+TOGETHER = {"delay": 1, "run_at": VALUES[-1], "key": "a", "key_until": "1h", "replace": True, "max_delay": 5, "after": ID}
+TOGETHER |= {"when": "ended", "sequence": "a", "halt": True}
+
+
+def test_options_that_fit_the_schema_are_accepted(app):
+    document, parent = document_of(app), app.send("index").id
+    schema = document | {"$ref": "#/components/schemas/CallOptions"}
+    validator = jsonschema_rs.Draft202012Validator(schema, validate_formats=True)
+    assert list(document["components"]["schemas"]["CallOptions"]["properties"]) == list(CallOptions.__struct_fields__)
+    singles = [{name: value} for name in CallOptions.__struct_fields__ for value in VALUES]
+    groups = [dict(group) for size in (2, 3) for group in combinations(TOGETHER.items(), size)]
+    with client_of(app) as client:
+        for options in [*filter(validator.is_valid, singles), *groups]:
+            sent = options | ({"after": parent} if options.get("after") == ID else {})
+            response = client.post("/v1/tasks/export/jobs", json={"args": [{"pages": 1}], "options": sent})
+            assert response.is_success == validator.is_valid(options), (options, response.text)
+
+
+def test_an_argument_is_described_by_name_or_by_position_but_not_both(app):
+    document = document_of(app)
+    assert not fits({"args": ["a"], "kwargs": {"path": "a", "size": "small"}}, "resize_call", document)
+    assert not fits({"args": ["a"]}, "resize_call", document)
+    assert not fits({"args": [1, "a"], "kwargs": {"second": 2}}, "spread_call", document)
+
+
+def test_the_document_leaves_out_what_a_grant_fixes(app):
+    document = document_of(app, actions=["enqueue"], arguments={"path": "a"})
+    assert list(document["paths"]) == ["/v1/tasks/resize/jobs"]
+    assert fits({"kwargs": {"size": "small"}}, "resize_call", document)
+    assert not fits({"args": ["small"]}, "resize_call", document)

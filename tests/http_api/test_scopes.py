@@ -5,7 +5,7 @@ from contextvars import ContextVar
 import pytest
 from starlette.testclient import TestClient
 
-from rota import ConfigError, Rota
+from rota import ConfigError, Rota, current_job
 from rota.http import Api, Grant
 from rota.http.access import ACTIONS, OPTIONS, SCOPED_OPTIONS
 from rota.http.enqueue import CallOptions
@@ -163,3 +163,80 @@ def test_a_grant_is_restricted_by_its_actions_as_by_its_tasks(app, quote, terms,
     caller = Caller(app, **terms)
     assert caller.post(key="k").json()["existed"] is not restricted
     assert caller.post(key="rota.user:other:k").status_code == 201
+
+
+def owner(app, user, **terms):
+    return Caller(app, user, **{"actions": ACTIONS, "tasks": None, "own": True} | terms)
+
+
+def test_own_confines_every_route_to_the_users_jobs(app, quote):
+    acme, bakery = owner(app, "acme"), owner(app, "bakery")
+    others = [quote.enqueue("private").id, bakery.post().json()["id"]]
+    location = acme.post(key="a").headers["Location"]
+    for id in others:
+        for path in ("", "/events"):
+            assert acme.client.get(f"/v1/jobs/{id}{path}").status_code == 404
+        for path in ("cancel", "retry", "signals/paid", "messages/item"):
+            assert acme.client.post(f"/v1/jobs/{id}/{path}").status_code == 404
+        assert acme.post(after=id).status_code == 422
+    for path in ("/v1/queues", "/v1/health"):
+        assert acme.client.get(path).status_code == 403
+    assert acme.client.post(f"{location}/retry?followers=true").status_code == 403
+    app.drain()
+    assert acme.client.get(location).json()["result"] == "price for mine"
+    for query in ("", "?task=quote", "?key=a", "?status=succeeded"):
+        assert [f"/v1/jobs/{job['id']}" for job in acme.client.get(f"/v1/jobs{query}").json()["jobs"]] == [location]
+    assert owner(app, "acme", tasks=["other"]).client.get("/v1/jobs").json()["jobs"] == []
+
+
+def test_pages_of_own_jobs_have_each_once(app, quote):
+    acme, bakery = owner(app, "acme"), owner(app, "bakery")
+    ids = [caller.post().json()["id"] for caller in [acme, bakery] * 3]
+    first = acme.client.get("/v1/jobs?limit=2").json()
+    last = acme.client.get(f"/v1/jobs?limit=2&before={first['next']}").json()
+    assert ([job["id"] for job in first["jobs"] + last["jobs"]], last["next"]) == (ids[::2][::-1], None)
+
+
+def test_a_shared_key_does_not_show_anothers_job_to_an_owner(app, quote):
+    quote.using(key="a").enqueue("private")
+    assert "private" not in owner(app, "acme", shared=["key"]).post(key="a").text
+
+
+def test_a_job_that_continues_as_new_keeps_its_owner(app):
+    @app.task(name="quote", keep_result=True)
+    def quote(customer: str) -> str:
+        return customer if customer == "done" else current_job().continue_as_new("done")
+
+    location = (acme := owner(app, "acme")).post().headers["Location"]
+    app.drain()
+    assert acme.client.get(location).json()["result"] == "done"
+
+
+@pytest.mark.parametrize(
+    ("call", "status"),
+    [
+        ({}, 201),
+        ({"args": ["acme"]}, 201),
+        ({"kwargs": {"customer": "acme"}}, 201),
+        ({"args": ["bakery"]}, 403),
+        ({"kwargs": {"customer": "bakery"}}, 403),
+        ({"args": ["acme"], "kwargs": {"customer": "bakery"}}, 422),
+    ],
+)
+def test_a_grant_fixes_arguments(app, quote, call, status):
+    client = owner(app, "acme", arguments={"customer": "acme"}).client
+    assert client.post("/v1/tasks/quote/jobs", json=call).status_code == status
+    app.drain()
+    assert [job.to_dict()["result"] for job in app.jobs()] == ["price for acme"] * (status == 201)
+
+
+def test_a_misspelt_fixed_argument_refuses_the_call(app):
+    app.task(name="quote")(lambda customer, **more: None)
+    response = owner(app, "acme", arguments={"tenant": "acme"}).post()
+    assert (response.status_code, "'tenant'" in response.text, list(app.jobs())) == (403, True, [])
+
+
+@pytest.mark.parametrize("terms", [{"own": "yes"}, {"arguments": ["tenant"]}, {"arguments": {"tenant": object()}}])
+def test_invalid_terms_of_a_tenants_grant_are_refused(terms):
+    with pytest.raises(ConfigError, match=next(iter(terms))):
+        Grant("acme", **terms)

@@ -18,6 +18,7 @@ from rota.admin.signal_waits import Waits, all_waits, awaits, check_signal_name,
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
+from rota.model.context_facts import OWNER
 from rota.model.states import WAITING
 from rota.rules.options import check_flag, check_name
 from rota.rules.search import Hidden, matches, parse_query
@@ -82,6 +83,8 @@ class Search(Struct, frozen=True):
     """The exact fairness key. A redacted key never matches."""
     workflow: bool = False
     """Only jobs that have steps, dependencies or children."""
+    owner: str | None = None
+    """Only jobs that this user enqueued over HTTP under a restricted grant. The name is percent-encoded."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
@@ -369,6 +372,7 @@ class _Scan:
             and search.worker in (None, row.worker)
             and search.key in (None, row.key)
             and search.fair in (None, row.fair)
+            and (search.owner is None or OWNER.read(row.context) == search.owner)
             and (search.since is None or row.created_at >= search.since)
             and (search.until is None or row.created_at < search.until)
         ]

@@ -79,6 +79,8 @@ class Schemas:
                 schema["$ref"] = COMPONENTS + names[schema["$ref"].removeprefix(_LOCAL)]
             if "oneOf" in schema and "anyOf" not in schema:  # without the discriminator, members may overlap
                 schema["anyOf"] = schema.pop("oneOf")
+            if schema.get("format") == "decimal":  # validators do not know this format
+                schema.setdefault("pattern", r"^([+-]?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]{1,6})?|-?Infinity|NaN)$")
             if "required" in schema:  # Pydantic's computed fields are not stored
                 fields = schema.get("properties", {})
                 schema["required"] = [name for name in schema["required"] if not fields.get(name, {}).get("readOnly")]

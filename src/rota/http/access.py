@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Literal, get_args
 
+import msgspec
 from starlette.requests import Request
 
 from rota.errors import ConfigError
@@ -27,9 +28,11 @@ OPTIONS = (
 class Grant:
     """What `authorize` allows. `user` appears in the audit log. Without `tasks`, the actions are allowed for every task.
 
-    A grant that leaves out an action or a task is restricted. The keys, sequences and fairness keys that its calls pass are
-    then the user's own, and `after` takes only jobs that the user enqueued or may read.
+    A grant that leaves out an action or a task, or has `own` or `arguments`, is restricted. The keys, sequences and fairness
+    keys that its calls pass are then the user's own, and `after` takes only jobs that the user enqueued or may read.
 
+    - `own`: every action covers only the jobs that this user has enqueued under a restricted grant.
+    - `arguments`: the values, by parameter name, that each of the user's calls gets. A call cannot pass other values.
     - `options`: the only options that a call may pass.
     - `shared`: those of `"key"`, `"sequence"`, `"fair"` and `"after"` that may name the work of others all the same.
 
@@ -43,6 +46,8 @@ class Grant:
     tasks: Collection[str] | None = None
     options: Collection[str] | None = None
     shared: Collection[str] = ()
+    own: bool = False
+    arguments: Mapping[str, object] | None = None
 
     def __post_init__(self) -> None:
         if not isinstance(self.user, str):
@@ -54,10 +59,22 @@ class Grant:
         for name, given, known in (("options", self.options or (), OPTIONS), ("shared", self.shared, SCOPED_OPTIONS)):
             if isinstance(getattr(self, name), str) or not set(given) <= set(known):
                 raise ConfigError(f"{name}={given!r}: pass a list of these: {', '.join(known)}")
+        if not isinstance(self.own, bool):
+            raise ConfigError(f"own={self.own!r}: pass True or False")
+        if self.own and not self.user:
+            raise ConfigError("user='' would make all callers without a name share their jobs: pass the caller's name")
+        try:
+            msgspec.convert(msgspec.to_builtins(self.arguments and {**self.arguments}), dict[str, object] | None)
+        except (TypeError, ValueError):
+            raise ConfigError(f"arguments={self.arguments!r}: pass a dict of parameter names and JSON values") from None
 
     @property
     def is_restricted(self) -> bool:
-        return self.tasks is not None or len(set(self.actions)) < len(ACTIONS)
+        return not self.covers_all_jobs or bool(self.arguments) or len(set(self.actions)) < len(ACTIONS)
+
+    @property
+    def covers_all_jobs(self) -> bool:
+        return self.tasks is None and not self.own
 
     def scopes(self, option: str) -> bool:
         """Return whether this option may name only the user's own work."""

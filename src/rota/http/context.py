@@ -19,7 +19,7 @@ from rota.http.access import Action, Grant
 from rota.http.links import SignedLink
 from rota.http.poller import Poller
 from rota.http.problems import HttpError
-from rota.http.scopes import as_shown
+from rota.http.scopes import as_shown, permits
 from rota.model import JobRow
 from rota.tasks.job import Job, not_found
 from rota.tasks.job_record import Record, job_record
@@ -46,9 +46,11 @@ class Context:
         if not self.grant.allows(action, task):
             raise HttpError(403, f"you may not {action}{'' if task is None else f' jobs of {task}'}")
 
-    def require_all_tasks(self, what: str) -> None:
-        if self.grant.tasks is not None:
-            raise HttpError(403, f"you are granted only some tasks, so you may not {what}")
+    def require_all_jobs(self, what: str) -> None:
+        if not self.grant.covers_all_jobs:
+            raise HttpError(
+                403, f"you are granted only {'your own jobs' if self.grant.own else 'some tasks'}, so you may not {what}"
+            )
 
     def query(self, kind: type[S]) -> S:
         """Return the query's parameters. Only one whose default is a list can be repeated."""
@@ -72,10 +74,10 @@ class Context:
             log.warning("a change is missing from the audit log: %s: %s", description, error)
 
     async def job(self, action: Action) -> Job[Any]:
-        """Return the job of the path. One of a task that is not granted looks like one that does not exist."""
+        """Return the job of the path. One that is not granted looks like one that does not exist."""
         self.require(action)
         job = await self.app.aget(self.request.path_params["id"])
-        if not self.grant.allows(action, job.task):
+        if not permits(self.grant, action, job.row):
             raise not_found(job.id)
         return job
 

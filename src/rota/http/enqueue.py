@@ -30,7 +30,7 @@ from rota.http.batches import Batches
 from rota.http.context import Context, respond
 from rota.http.idempotency import HEADER, IdempotentRequest, look_up
 from rota.http.problems import HttpError
-from rota.http.scopes import may_follow, owned, scoped_options
+from rota.http.scopes import may_follow, owned, scoped_options, with_fixed_arguments
 from rota.model import JobRow, NewJob
 from rota.model.jobs import row_of_new
 from rota.rules.pending_requests import KEY_PREFIX
@@ -51,16 +51,16 @@ _Moment = Annotated[datetime, Meta(tz=True)]
 
 
 class CallOptions(Struct, forbid_unknown_fields=True):
-    """The options of a job. A duration is a number of seconds, or text such as `1h30m`."""
+    """The options of a job. `option_schemas` describes them to clients."""
 
     queue: str | None = None
     priority: int | None = None
     delay: float | str | None = None
     run_at: _Moment | None = None
     key: str | None = None
-    key_until: Annotated[float | str | None, Meta(description="`finished`, `started`, `forever` or a duration.")] = None
+    key_until: float | str | None = None
     max_attempts: int | None = None
-    expires: Annotated[float | str | None, Meta(description="A duration, or a time in the form of RFC 3339.")] = None
+    expires: float | str | None = None
     replace: bool | None = None
     max_delay: float | str | None = None
     after: str | Annotated[list[str], Meta(max_length=MAX_CALLS)] | None = None
@@ -285,6 +285,7 @@ def _wrong_member(text: Raw, kind: type[Struct]) -> str | None:
 
 def _new_job(context: Context, task: _Task, call: Call) -> NewJob:
     _check_names(call.kwargs)
+    call.args, call.kwargs = with_fixed_arguments(context.grant, task, call.args, call.kwargs)
     bound = _with_options(context, task, call.options)
     try:
         args, kwargs = task.signature.validate(encode_untyped(tuple(call.args), call.kwargs, context.app.max_payload))

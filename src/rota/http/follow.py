@@ -23,7 +23,7 @@ from rota.rules.options import check_name
 
 MAX_WAIT = 60
 KEEP_ALIVE = 15.0
-_MAX_NAMES = 20
+MAX_NAMES = 20
 
 
 async def get(context: Context) -> Response:
@@ -52,8 +52,8 @@ async def events(context: Context) -> Response:
         names = tuple(sorted({check_name("stream", name) for name in request.query_params.getlist("stream")}))
     except ConfigError as error:
         raise HttpError(422, str(error), parameter="stream") from None
-    if len(names) > _MAX_NAMES:
-        raise HttpError(422, f"name at most {_MAX_NAMES} streams, or none for all", parameter="stream")
+    if len(names) > MAX_NAMES:
+        raise HttpError(422, f"name at most {MAX_NAMES} streams, or none for all", parameter="stream")
     last = request.headers.get("last-event-id", "")
     if last == END:  # this status stops an EventSource from reconnecting
         return Response(status_code=204)

@@ -14,9 +14,10 @@ from starlette.responses import Response
 from rota.admin.audit import Recorder
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.records import problems_record, queue_record
+from rota.admin.search import Search, search_jobs
 from rota.errors import MoveRefused
 from rota.http.context import SOURCE, Context, respond
-from rota.http.scopes import scoped_name
+from rota.http.scopes import owner_name, scoped_name
 from rota.model import Changed, JobRow, State, Transition
 from rota.rules.restarts import check_from_step
 from rota.tasks.job import not_found, refusal_message
@@ -48,8 +49,11 @@ class RetryQuery(msgspec.Struct, forbid_unknown_fields=True):
 async def jobs(context: Context) -> Response:
     context.require("list")
     query = context.query(ListQuery)
+    if context.grant.own:
+        context.require("list", query.task)
+        return await run_in_threadpool(_own_jobs, context, query)
     if query.task is None:
-        context.require_all_tasks("list the jobs of all tasks: pass ?task=")
+        context.require_all_jobs("list the jobs of all tasks: pass ?task=")
     context.require("list", query.task)
 
     def page() -> Response:
@@ -65,15 +69,24 @@ async def jobs(context: Context) -> Response:
     return await run_in_threadpool(page)
 
 
+def _own_jobs(context: Context, query: ListQuery) -> Response:
+    """No index has the owner, so each page examines a bounded number of jobs, and may be short although others follow."""
+    grant, app = context.grant, context.app
+    key = scoped_name(grant, query.key) if query.key and grant.scopes("key") else query.key
+    search = Search(query.status, query.queue, query.task, key, owner=owner_name(grant))
+    page = search_jobs(app.store, search, limit=query.limit, before=query.before, now=app.now())
+    return respond({"jobs": [context.shown(row) for row in page.jobs if grant.allows("list", row.task)], "next": page.before})
+
+
 async def queues(context: Context) -> Response:
     context.require("monitor")
-    context.require_all_tasks("see the queues")
+    context.require_all_jobs("see the queues")
     return respond({"queues": [queue_record(queue) for queue in await context.app.aqueues()]})
 
 
 async def health(context: Context) -> Response:
     context.require("monitor")
-    context.require_all_tasks("run the health check")
+    context.require_all_jobs("run the health check")
     query = context.query(HealthQuery)
     return respond(problems_record(await context.app.acheck(query.max_wait, jobs=query.jobs)))
 
@@ -90,7 +103,7 @@ async def retry(context: Context) -> Response:
     row, query = (await context.job("retry")).row, context.query(RetryQuery)
     check_from_step(query.from_step, query.fresh, query.keep_signals)
     if query.followers:
-        context.require_all_tasks("retry followers, which may be of any task")
+        context.require_all_jobs("retry followers, which may be of any task")
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.RETRY, **asdict(query)), row)
     if not is_applied:
         raise MoveRefused(refusal_message("retried", changed))

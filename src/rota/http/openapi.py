@@ -9,11 +9,12 @@ from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
 from rota._utils.version import __version__
-from rota.codec.json_schema import Schemas, free_name
+from rota.codec.json_schema import Schema, free_name, rewrite
 from rota.http import operations
 from rota.http.context import Context, respond
-from rota.http.enqueue import CallOptions
-from rota.http.schemas import JOB, SHARED, ref
+from rota.http.option_schemas import call_options
+from rota.http.schemas import BOOLEAN, JOB, SHARED, component, record
+from rota.http.scopes import missing_parameter
 from rota.http.task_schemas import call_schema, result_schema
 
 
@@ -22,26 +23,23 @@ async def get(context: Context) -> Response:
 
 
 def _document(context: Context) -> dict[str, Any]:
-    grant, components = context.grant, dict(SHARED)
-    Schemas(components).native(CallOptions)
-    if grant.options is not None:
-        options = components["CallOptions"]
-        allowed = {name: each for name, each in options["properties"].items() if name in grant.options}
-        components["CallOptions"] = options | {"properties": allowed}
+    grant = context.grant
+    components = SHARED | {"CallOptions": call_options(grant.options)}
     paths: dict[str, dict[str, operations.Operation]] = {}
     ids: set[str] = set()
     for name, task in sorted(context.app.tasks.items()):
         if not any(grant.allows(action, name) for action in ("enqueue", "read", "list")):
             continue
         own = {"task": {"type": "string", "const": name}, "result": result_schema(task, components, context.redactor)}
-        components[job := free_name(f"{name}_job", components)] = JOB | {"properties": JOB["properties"] | own}
-        if grant.allows("enqueue", name):
-            schema = call_schema(task, components)
-            components[call := free_name(f"{name}_call", components)] = schema
+        fields = JOB["properties"] | own
+        component(f"{name}_job", record(**fields), components)
+        if grant.allows("enqueue", name) and missing_parameter(grant, task) is None:
+            call = component(f"{name}_call", call_schema(task, components, grant.arguments or ()), components)
+            job = component(f"{name}_enqueued", record(**fields, existed=BOOLEAN), components)
             ids.add(id := free_name(f"enqueue_{name}", ids))
-            paths[f"/v1/tasks/{quote(name, safe='')}/jobs"] = {"post": operations.enqueue(id, name, ref(call), ref(job))}
+            paths[f"/v1/tasks/{quote(name, safe='')}/jobs"] = {"post": operations.enqueue(id, name, call, job)}
     for method, path, action, operation in operations.OPERATIONS:
-        if grant.allows(action) and (action != "monitor" or grant.tasks is None):
+        if grant.allows(action) and (action != "monitor" or grant.covers_all_jobs):
             paths.setdefault(path, {})[method] = operation
     return {
         "openapi": "3.1.0",
@@ -50,5 +48,13 @@ def _document(context: Context) -> dict[str, Any]:
         "servers": [{"url": quote(context.request.scope.get("root_path", "").rstrip("/")) or "/"}],
         "security": [{"bearer": []}],
         "paths": paths,
-        "components": {"schemas": components, "securitySchemes": {"bearer": {"type": "http", "scheme": "bearer"}}},
+        "components": {
+            "schemas": {name: rewrite(schema, _untitled) for name, schema in components.items()},
+            "securitySchemes": {"bearer": {"type": "http", "scheme": "bearer"}},
+        },
     }
+
+
+def _untitled(schema: Schema) -> Schema:
+    """Generators name a class by its title, and drop the second of two classes that have the same."""
+    return {key: value for key, value in schema.items() if key != "title"}

@@ -11,24 +11,28 @@ from rota.codec.json_schema import COMPONENTS, Schema
 from rota.http import manage
 from rota.http.access import Action
 from rota.http.enqueue import MAX_CALLS
-from rota.http.follow import MAX_WAIT
+from rota.http.follow import MAX_NAMES, MAX_WAIT
+from rota.http.idempotency import MAX_LENGTH
+from rota.http.option_schemas import ID, NAME
 from rota.http.schemas import ANY, BOOLEAN, NUMBER, TEXT, array, nullable, record, ref
 
 Operation = dict[str, Any]
 _ALWAYS = (401, 403, 501, 503)
+_KEY = TEXT | {"minLength": 1, "maxLength": MAX_LENGTH, "pattern": "^[!-~]([ -~]*[!-~])?$"}
+_EVENT_ID = TEXT | {"pattern": r"^(end|\w*\.\w*\.([!-%'-<>-~]+=[0-9]{1,9}&?)*)$"}
+_STRICTER = dict.fromkeys(("queue", "task", "key", "from_step"), NAME) | {"before": ID}
 
 
 def enqueue(id: str, task: str, call: Schema, job: Schema) -> Operation:
     """Return the operation that enqueues jobs of one task."""
-    gone = record(id=TEXT, existed=BOOLEAN) | {"description": "An existing job that is gone.", "maxProperties": 2}
-    enqueued = {"anyOf": [{"allOf": [job, record(existed=BOOLEAN)]}, gone]}
-    jobs = {"anyOf": [enqueued, array(enqueued)]}
+    enqueued = [job, ref("GoneJob")]
+    jobs = {"anyOf": [*enqueued, array({"anyOf": enqueued})]}
     return _operation(
         id,
         f"Enqueue {task}",
         {200: _json("The jobs existed already.", jobs), 201: _json("The job, or a list of jobs for a list of calls.", jobs)},
         (400, 404, 409, 413, 415, 422),
-        [_parameter("header", "Idempotency-Key", TEXT, "A repeat with the same key returns the same job.")],
+        [_parameter("header", "Idempotency-Key", _KEY, "A repeat with the same key returns the same job.")],
         {"anyOf": [call, array(call) | {"maxItems": MAX_CALLS}]},
     )
 
@@ -63,10 +67,13 @@ def _query(kind: type[msgspec.Struct]) -> list[Schema]:
     """Return the parameters of a query string that is read as this struct. One that may be `None` is optional."""
     _, components = msgspec.json.schema_components([kind], ref_template=COMPONENTS + "{name}")
     fields: dict[str, Schema] = components[kind.__name__]["properties"]
-    return [{"name": name, "in": "query", "schema": field.get("anyOf", [field])[0]} for name, field in fields.items()]
+    return [
+        {"name": name, "in": "query", "schema": _STRICTER.get(name) or field.get("anyOf", [field])[0]}
+        for name, field in fields.items()
+    ]
 
 
-_ID = _parameter("path", "id", TEXT, "The job's id.")
+_ID = _parameter("path", "id", ID, "The job's id.")
 _JOB = {200: _json("The job.", ref("Job"))}
 
 _GET = _operation(
@@ -89,8 +96,10 @@ _EVENTS = _operation(
     (404, 422),
     [
         _ID,
-        _parameter("query", "stream", array(TEXT), "The streams whose items are sent. Without it, all are."),
-        _parameter("header", "Last-Event-ID", TEXT, "The id of the event after which to resume."),
+        _parameter(
+            "query", "stream", array(NAME) | {"maxItems": MAX_NAMES}, "The streams whose items are sent. Without it, all are."
+        ),
+        _parameter("header", "Last-Event-ID", _EVENT_ID, "The id of the event after which to resume."),
     ],
 )
 _SIGNAL = _operation(
@@ -98,7 +107,7 @@ _SIGNAL = _operation(
     "Send a signal to a job",
     {200: _json("Whether the signal was sent.", record(id=TEXT, name=TEXT, sent=BOOLEAN, late=BOOLEAN))},
     (400, 404, 409, 413, 415, 422),
-    [_ID, _parameter("path", "name", TEXT, "The signal's name.")],
+    [_ID, _parameter("path", "name", NAME, "The signal's name.")],
 ) | {"requestBody": {"description": "The value. An empty body is null.", "content": {"application/json": {"schema": ANY}}}}
 _POST = _operation(
     "post_message",
@@ -109,7 +118,7 @@ _POST = _operation(
         )
     },
     (400, 404, 409, 413, 415, 422),
-    [_ID, _parameter("path", "name", TEXT, "The message's name."), _parameter("query", "id", TEXT, "The message's id.")],
+    [_ID, _parameter("path", "name", NAME, "The message's name."), _parameter("query", "id", NAME, "The message's id.")],
 ) | {"requestBody": _SIGNAL["requestBody"]}
 _LIST = _operation(
     "list_jobs",

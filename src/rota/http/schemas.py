@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from rota.codec.json_schema import COMPONENTS, Schema
+from rota.codec.json_schema import COMPONENTS, Schema, free_name
 from rota.model import State
 
 TEXT: Schema = {"type": "string"}
@@ -15,6 +15,12 @@ ANY: Schema = {}
 
 def ref(name: str) -> Schema:
     return {"$ref": COMPONENTS + name}
+
+
+def component(wanted: str, schema: Schema, components: dict[str, Schema]) -> Schema:
+    """Add a schema under a free name like `wanted`, and return a reference to it."""
+    components[name := free_name(wanted, components)] = schema
+    return ref(name)
 
 
 def nullable(schema: Schema) -> Schema:
@@ -73,6 +79,7 @@ SHARED: dict[str, Schema] = {
     "State": {"type": "string", "enum": [state.value for state in State]},
     "Progress": record(done=NUMBER, total=nullable(NUMBER), note=TEXT),
     "Problem": _PROBLEM,
+    "GoneJob": record(id=TEXT, existed=BOOLEAN) | {"description": "An existing job that is gone.", "maxProperties": 2},
     "Queue": record(
         name=TEXT,
         states={"type": "object", "additionalProperties": INTEGER},

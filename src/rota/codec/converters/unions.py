@@ -77,6 +77,7 @@ class Union(Converter):
         forms = [member.converter.json_schema(schemas) for member in members]
         tagged = [
             {"type": "object", "properties": {TAG: {"const": member.name}, "value": form}, "required": [TAG, "value"]}
+            | {"additionalProperties": False}
             for member, form in zip(members, forms, strict=True)
             if not member.plain and any(other is not member and other.name != "None" for other in members)
         ]
