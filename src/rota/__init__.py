@@ -59,6 +59,7 @@ from rota.tasks.outputs import outputs
 from rota.tasks.parents import Parent
 from rota.tasks.resources import Resource
 from rota.tasks.saved_steps import Step
+from rota.tasks.steps import BoundSteps
 from rota.tasks.streams import StreamItem
 from rota.tasks.task import BoundTask, Task, TaskDefaults
 
@@ -71,6 +72,7 @@ __all__ = [
     "AsyncMapResults",
     "BatchTask",
     "Blueprint",
+    "BoundSteps",
     "BoundTask",
     "ConfigError",
     "Cron",

@@ -163,6 +163,8 @@ class World:
                 job.ended = "failed"
             current.step(name, str, job.runs)
             promises.check(not is_refused, "strict_steps fails a job whose step has other arguments", job)
+        elif name == "flaky":
+            self._flaky(job, name)
         elif name == "gather":
             values = [f"{job.value}/{index}" for index in range(2)]
             self.child_scripts.setdefault(values[0], list(job.using.get("children", ())))
@@ -177,6 +179,24 @@ class World:
             current.step(name, lambda: promises.check(name not in job.steps, "a saved step runs once", job, name))
         if name not in job.steps:
             job.attempts, job.steps[name] = 0, promises.now
+
+    def _flaky(self, job: Record, name: str) -> None:
+        """Run a step that fails twice. It has two or three attempts, and the job compensates if those are too few."""
+        current, promises, attempts = current_job(), self.promises, 2 + parity(job.value)
+
+        def call() -> None:
+            failed = [step for step in current.steps() if step.kind == "attempt"]
+            is_due = all(step.until is not None and step.until <= promises.clock.now for step in failed)
+            promises.check(is_due and name not in job.steps, "a step is retried after its delay, until its last attempt", job)
+            if len(failed) < 2:
+                job.latest = promises.now + PAUSE
+                raise ConnectionError(len(failed) + 1)
+
+        try:
+            current.using(max_attempts=attempts, retry=PAUSE, timeout=600).step(name, call)
+        except ConnectionError as error:
+            promises.check(error.args == (attempts,), "a task gets only the last error of a step", job, error)
+            current.step("undo", str)
 
     def _meanwhile(self, job: Record, value: str) -> None:
         """While this job runs, let another thread carry out the plan's next actions, and then act as a second worker."""
@@ -196,7 +216,8 @@ class World:
         if job.cancelling:
             job.ended = "cancelled"
         else:
-            job.attempts, job.steps, job.version = 0, {}, 0
+            version = self.promises.specs[job.task].get("version", 0)
+            job.attempts, job.steps, job.version = 0, {}, version
         current_job().continue_as_new(value)
 
     def _end(self, job: Record, forced: str | None = None) -> str | Exception:
@@ -324,6 +345,9 @@ class World:
         elif options.get("fresh") or job.status == "succeeded":
             kept = []
         handle.retry(**options)
+        if job.status in FINAL:
+            kinds = [step.kind for step in handle.steps()]
+            self.promises.check("attempt" not in kinds, "a manual retry counts a step's attempts afresh", job)
         self.promises.reset(job)
         steps = {name: at for name, at in job.steps.items() if name.replace("asleep", "sleep") in kept}
         self.promises.look(retrying=True)

@@ -62,6 +62,16 @@ def test_steps_are_listed_as_text_and_redacted(memory: Rota) -> None:
     assert "marquee" not in {tag for tag, _ in elements(page)}
 
 
+def test_the_failed_attempts_of_a_step_are_shown(memory: Rota) -> None:
+    job = memory.task(lambda: current_job().using(retry=[0, "1h"]).step("ship", int, "<b>"), name="flow").enqueue()
+    memory.drain()
+    page = client_of(memory).get(f"/jobs/{job.id}")
+    assert "ship Failed Attempt 1 of 5 failed ValueError" in text(page)
+    assert "ship Retrying Attempt 2 of 5 failed, next at" in text(page)
+    assert "base 10: '<b>'" in text(page)
+    assert "A retry of its step" in text(client_of(memory).get("/workflows"))
+
+
 def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
     flow, client = Flow(memory), client_of(memory)
     flow.broken = {2}

@@ -16,8 +16,8 @@ from unittest.mock import patch
 
 import pytest
 
-from rota import Every, Limit, MoveRefused, Retry, Rota, State, StoreUnavailable, WaitTimeout, current_job
-from rota._utils.clock import machine_now
+from rota import Every, Limit, MoveRefused, Retry, Rota, State, Step, StoreUnavailable, WaitTimeout, current_job
+from rota._utils.clock import machine_now, to_datetime
 from rota.model.workflows import Message
 from rota.rules.messages import inbox_name, posted_name
 from rota.worker import Worker
@@ -46,6 +46,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "workflows": ("stepped", "stepped", "follower", "unique", "plain"),
     "lasting_keys": ("lasting", "lasting", "plain"),
     "conversations": ("talking", "plain", "plain", "plain", "plain"),
+    "step_retries": ("saga", "plain", "plain", "plain", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -286,7 +287,9 @@ class World(logging.Handler):
         job = current_job()
         run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
         with self.promises.in_slot(link, run, job.queue):
-            work = {"stepped": self._work_in_steps, "talking": self._talk}.get(job.task, self._work_once)
+            work = {"stepped": self._work_in_steps, "talking": self._talk, "saga": self._ship_or_refund}.get(
+                job.task, self._work_once
+            )
             return work(link, run, seconds, fails)
 
     def _work_once(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
@@ -334,6 +337,36 @@ class World(logging.Handler):
             raise OSError("the job failed")
         job.sleep("cool off", 0.2)
         self.promises.require(step("ship", seat) == paid, f"steps: {name} paid for one seat and shipped another")
+        run.abandoned = link in self._stopped
+        self.promises.ended(run)
+        run.returned = True
+        return run.serial
+
+    def _ship_or_refund(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        """Ship in a step with three attempts. The third succeeds if the job's number is odd, and otherwise the job refunds."""
+        job, number = current_job(), self.promises.specs[run.id].number
+
+        def failed() -> list[Step]:
+            return [step for step in self.app.get(run.id).steps() if step.kind == "attempt"]
+
+        def ship() -> None:
+            earlier = failed()
+            if self.promises.holds(run):
+                self.promises.require(len(earlier) < 3, f"step retries: job {number} makes a fourth attempt")
+                is_due = all(step.until is not None and step.until <= to_datetime(machine_now()) for step in earlier)
+                self.promises.require(is_due, f"step retries: job {number} retries before its delay is over")
+            self.kernel.sleep(seconds * self.random.uniform(0.1, 0.5))
+            if len(earlier) < 2 or number % 2 == 0:
+                raise ConnectionError(len(earlier) + 1)
+
+        try:
+            job.using(max_attempts=3, retry=[0, 0.3]).step("ship", ship)
+        except ConnectionError as error:
+            is_last = (error.args, len(failed()), number % 2) == ((3,), 3, 0)
+            self.promises.require(is_last, f"step retries: job {number} got another error than the last")
+            job.step("refund", self.kernel.sleep, seconds / 2)
+        if fails and job.attempt == 1 and run.claim % 2:
+            raise OSError("the job failed")
         run.abandoned = link in self._stopped
         self.promises.ended(run)
         run.returned = True

@@ -1,12 +1,16 @@
 """A job that continues as new keeps its id, key and unread messages, and forgets its steps and attempts."""
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
 import pytest
 
 from rota import Rota, WaitTimeout, current_job
+from rota.model import Released
+from rota.tasks.current_job import attempt_of
 from rota.testing import Clock, drain_through, fake_job
+from rota.testing.contract.helpers import finish
 
 
 @pytest.fixture
@@ -267,3 +271,61 @@ def test_a_job_that_enqueues_its_own_key_gets_one_warning(app, caplog, how):
         poll.using(key=key).enqueue(key)
     assert len(app.drain()) == 2
     assert ["continue_as_new" in record.message for record in caplog.records if record.levelname == "WARNING"] == [True]
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("began_with", [1, 2])
+def test_it_never_goes_back_to_older_code(store_url, began_with):
+    if store_url == "memory://":
+        pytest.skip("two apps cannot share a store in memory")
+    clock, seen = Clock(), []
+
+    def deploy(version):
+        app = Rota(store_url, clock=clock)
+
+        @app.task(name="loop", version=version)
+        def loop() -> None:
+            seen.append(version)
+            current_job().sleep("day", "1d")
+            current_job().continue_as_new()
+
+        return app
+
+    with deploy(began_with) as old, deploy(3) as new:
+        job = old.tasks["loop"].enqueue()
+        old.drain()
+        clock.move(days=1)
+        new.run_one()
+        drain_through(old, hours=1)
+        assert (seen, "it needs version 3" in job.refresh().reason) == ([began_with, 3], True)
+
+
+class Lapsed:
+    """A worker whose lease has run out, and that has not noticed yet."""
+
+    def owns(self, worker):
+        return False
+
+
+@pytest.mark.parametrize("read", ["step", "message"])
+def test_a_run_that_has_lost_its_claim_gets_nothing_of_a_later_round(app, read):
+    got = []
+
+    @app.task
+    def loop(round: int) -> None:
+        job, attempt = current_job(), attempt_of(current_job())
+        if read == "message":
+            job.step("first", str)
+        if attempt.job.claim == 1:
+            attempt.overseer = Lapsed()
+            finish(app.store, attempt.worker, attempt.job, Released("frozen"), now=app.now())
+            for number in (1, 2):
+                app.get(job.id).post("turn", number)
+            with ThreadPoolExecutor(1) as other:
+                other.submit(app.drain).result()
+        got.append((round, job.step("round", int, round) if read == "step" else job.receive_next("turn", int)))
+        job.continue_as_new(2) if round == 1 else job.sleep("day", "1d")
+
+    loop.enqueue(1)
+    app.run_one()
+    assert got == [(1, 1), (2, 2)]

@@ -70,6 +70,8 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     for link in step_links(flows, job.id):
         saved = describe(flows, link)
         signal = read_signal(flows, job.id, link.name) if saved.receives and job.state.final else None
+        if saved.kind == "attempt" and any(each.name == saved.name for each in again[-1:]):
+            continue
         if saved.kind != "warning":
             (again if link.name in names or (signal is not None and is_replaceable(signal, links)) else kept).append(saved)
     once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}

@@ -102,10 +102,9 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
             expects={step.awaited: str(expected[step.name]) for step in pending if step.name in expected},
         )
     if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
-        asleep = {
-            step.name: abs(until - job.due) for step in steps if step.kind == "sleep" and (until := step.until or 0) > now
-        }
-        return Wait(step=min(asleep, key=asleep.__getitem__)) if asleep else None
+        asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now]
+        first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
+        return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
     counts, links, predecessor = parents_of(store, job)
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
     name = None

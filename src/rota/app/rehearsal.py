@@ -23,6 +23,7 @@ from rota.codec import failure_of
 from rota.errors import NotSupported
 from rota.execution.inputs import filled_arguments
 from rota.execution.rehearsal import RehearsedAttempt
+from rota.execution.steps.unread import Unread, sent_to
 from rota.model import NEVER, Claimed, Filter, JobRow, State
 from rota.model.control import Suspend
 from rota.model.rehearsal import Finding, RehearsedJob, Verdict
@@ -97,11 +98,16 @@ class _Rehearsal:
         job = self._claimed(row, version or task.version)
         attempt = RehearsedAttempt(job, task, saved) if saved else None
         if attempt is None or not attempt.has_begun:
-            return self._check_arguments(row, job, task)
-        if (obstacle := attempt.obstacle()) is not None:
+            finding = self._check_arguments(row, job, task)
+        elif (obstacle := attempt.obstacle()) is not None:
             finding = self._check_arguments(row, job, task)
             return obstacle if finding.verdict is Verdict.OK else finding
-        return self._replay(attempt)
+        else:
+            finding = self._replay(attempt)
+        if finding.verdict not in (Verdict.OK, Verdict.WARNS):
+            return finding
+        unread = Unread() if attempt is None else attempt.unread
+        return unread.check(sent_to(self._app._client.link_store(), row.id), saved) or finding
 
     def _claimed(self, row: JobRow, version: int) -> Claimed:
         """Return the job as its next claim would. A running one is released first, which uses no attempt."""

@@ -9,7 +9,7 @@ import time
 from _thread import RLock
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum, auto
-from typing import Any
+from typing import Any, Protocol
 
 from msgspec.structs import replace
 
@@ -71,6 +71,17 @@ class Ended(BaseException):
     """Raised in a task whose attempt was interrupted. A framework would report an `Exception` as the task's own failure."""
 
 
+class Overseer(Protocol):
+    """What a running attempt needs of its worker."""
+
+    def owns(self, worker: str) -> bool:
+        """Return whether the lease of a worker id certainly holds."""
+        ...
+
+    def watch(self, attempt: Attempt) -> None:
+        """Enforce the attempt's deadline from now on."""
+
+
 class Phase(Enum):
     """How far an attempt has got. It can end in any phase, and then keeps it. Most attempts need no record of their start."""
 
@@ -110,7 +121,8 @@ class Attempt:
         "interrupted",
         "job",
         "log",
-        "owns",
+        "overran",
+        "overseer",
         "permits",
         "phase",
         "progress",
@@ -173,8 +185,7 @@ class Attempt:
         self.deadline: float | None = None
         self.ending_until = 0.0
         """When the grace of `claim_end` is over, from `monotonic`. Zero unless the attempt has claimed its end."""
-        self.owns: Callable[[str], bool] | None = None
-        """Returns whether the lease of a worker id certainly holds."""
+        self.overseer: Overseer | None = None
         self.cancel: Callable[[], object] | None = None
         """Interrupts the task from another thread, if it can be interrupted."""
         self.permits = permits
@@ -339,15 +350,38 @@ class Attempt:
         with self._lock:
             self.phase = self._phase_before = phase
 
-    def start_clock(self, timed: bool = True, owns: Callable[[str], bool] | None = None) -> None:
+    def start_clock(self, timed: bool = True, overseer: Overseer | None = None) -> None:
         """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
-        self.started, self.owns = monotonic_ns(), owns
+        self.started, self.overseer = monotonic_ns(), overseer
         if timed and (timeout := self.timeout) is not None:
             self.deadline = monotonic() + timeout / SECOND
 
     def extend_deadline(self, until: float) -> None:
         """Give an overdue attempt more time to end."""
         self.deadline = until
+
+    def overrun(self, reason: str, is_saved: bool) -> None:
+        """Time out now, because a sync step has. If that `is_saved` with the step, the job goes on without using an attempt.
+
+        `overran` is unset until then.
+        """
+        if self.ended is None:
+            self.overran = reason, is_saved
+            self.deadline = monotonic()
+            if self.overseer is not None:
+                self.overseer.watch(self)
+
+    @property
+    def step_timeout(self) -> tuple[str, bool] | None:
+        """The arguments of `overrun`, if that was called."""
+        return getattr(self, "overran", None)
+
+    @property
+    def may_be_overtaken(self) -> bool:
+        """Whether a worker may have lost this claim to a later one."""
+        if self.overseer is None:
+            return False
+        return self.interrupted or self.ended is not None or not self.overseer.owns(self.worker)
 
     def settle_version(self) -> Outcome | None:
         """Give the job its version, if it needs one. Return its outcome if this task must not run it. May block."""
@@ -407,7 +441,7 @@ class Attempt:
 
     def is_current(self) -> bool:
         """Return false if the attempt was interrupted. If its lease is in doubt, wait until the heartbeat has settled that."""
-        while not (self.interrupted or self.finished or self.ended or self.owns is None or self.owns(self.worker)):
+        while not (self.interrupted or self.finished or self.ended or self.overseer is None or self.overseer.owns(self.worker)):
             time.sleep(_LEASE_CHECK_INTERVAL)
         return not self.interrupted
 
@@ -518,6 +552,8 @@ class Attempt:
                 self.note_completion(value)
             case "first":
                 self.count_as_first()
+            case "overrun":
+                self.overrun(*value)
             case "unstarted":
                 self.did_not_run()
             case "read_set":
@@ -594,7 +630,7 @@ class Attempt:
     def stops_for_good(self) -> bool:
         """Whether the task is being interrupted and its job will not run again."""
         last = self.task.at_most_once or self.job.attempt >= self.job.max_attempts
-        return self.stop == CANCELLED or (self.stop == TIMED_OUT and last)
+        return self.stop == CANCELLED or (self.stop == TIMED_OUT and last and self.step_timeout is None)
 
     def disown(self) -> None:
         """Note that the store has refused a write, because the job is no longer this attempt's."""

@@ -65,9 +65,9 @@ def not_started(attempt: Attempt) -> End:
 
 
 def timed_out(attempt: Attempt) -> Raised:
-    """Return the end of an attempt that exceeded its timeout."""
-    limit = (attempt.timeout or 0) / SECOND
-    error = TimeoutError(f"timed out after {limit:g} s")
+    """Return the end of an attempt that exceeded its timeout, or that of a sync step."""
+    reason, is_saved = attempt.step_timeout or (f"timed out after {(attempt.timeout or 0) / SECOND:g} s", False)
+    error = Suspend(0, reason) if is_saved else TimeoutError(reason)
     failure = failure_of(error)
     if attempt.stack is not None:
         stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1]

@@ -11,6 +11,7 @@ from rota.execution.attempt import TIMED_OUT, Attempt
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.perform import perform
 from rota.execution.steps.rehearsal import RehearsedSteps
+from rota.execution.steps.unread import Unread
 from rota.model import Again, Claimed, Failed, Outcome
 from rota.model.control import Abandon, Retry, Suspend
 from rota.model.rehearsal import Finding, Verdict
@@ -35,6 +36,10 @@ class RehearsedAttempt(Attempt):
     def has_begun(self) -> bool:
         """Whether the job has saved a step, a wait or an error."""
         return self._rehearsed.has_saved_steps or self._rehearsed.unfinished_outer is not None
+
+    @property
+    def unread(self) -> Unread:
+        return self._rehearsed.unread
 
     def obstacle(self) -> Finding | None:
         """Return why the task function must not be called."""

@@ -14,7 +14,7 @@ class Verdict(StrEnum):
     """What the rehearsed code would make of a job."""
 
     OK = "ok"
-    """Its arguments and saved steps fit."""
+    """Its arguments, saved steps, signals and messages fit."""
     WARNS = "warns"
     """It would go on with a warning."""
     FAILS = "fails"

@@ -100,6 +100,8 @@ class Continuation(Struct, frozen=True, array_like=True):
     """The stored name of a stream, and the number of the item that loses its value. Those before it are deleted."""
     mark: str | None = None
     """The new result of link 1 of the tag `CONTINUED`."""
+    version: int | None = None
+    """The version of the code that made the new arguments, if it is above 1. It becomes the job's."""
 
 
 class Message(Struct, frozen=True):

@@ -141,6 +141,8 @@ def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
                 sentences.append(f"That {kind}'s type is {wait.expects[name]}.")
     if sentences:
         return sentences
+    if wait.failed_attempt is not None:
+        return [f"It waits to retry the step {wait.step!r}, whose attempt {wait.failed_attempt} failed: {wait.error}."]
     return wait_sentences(wait, job.sequence) if job.blocked or wait.jobs else [f"It sleeps in the step {wait.step!r}."]
 
 

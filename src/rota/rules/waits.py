@@ -28,7 +28,7 @@ class Wait(Struct, frozen=True):
     jobs: Waiting | None = None
     """The counts of its parents, or of the jobs of `step`."""
     step: str | None = None
-    """The step in which it is suspended: a gather if there are `jobs`, otherwise a sleep."""
+    """The step in which it is suspended: a gather if there are `jobs`, otherwise a sleep or a step that is retried."""
     unfinished: list[str] = []
     """The ids of some of those jobs that have not finished."""
     broken: str | None = None
@@ -45,6 +45,10 @@ class Wait(Struct, frozen=True):
     """The type of each of those `signals` and `messages` that has one, in words."""
     messages: list[str] = []
     """The names of the messages that it waits for."""
+    failed_attempt: str | None = None
+    """If it waits to retry `step`, which attempt of that has failed, such as "2 of 5"."""
+    error: str | None = None
+    """The class and message of that attempt's error."""
 
 
 def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:

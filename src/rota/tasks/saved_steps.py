@@ -13,19 +13,20 @@ from rota._utils.dataclass_view import like_dataclass
 from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State, Waiting
 from rota.rules.messages import message_name
-from rota.rules.steps import AGAIN, ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
+from rota.rules.steps import AGAIN, ATTEMPT, ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
 from rota.stores.base import WorkflowStore
 from rota.stores.previews import whole_result
 
 if TYPE_CHECKING:
     from rota.codec import step_arguments, step_errors
-    from rota.rules import waits
+    from rota.rules import step_attempts, waits
 else:
     step_arguments = LazyModule("rota.codec.step_arguments")
     step_errors = LazyModule("rota.codec.step_errors")
+    step_attempts = LazyModule("rota.rules.step_attempts")
     waits = LazyModule("rota.rules.waits")
 
-Kind = Literal["step", "sleep", "gather", "signal", "message", "error", "warning"]
+Kind = Literal["step", "sleep", "gather", "signal", "message", "error", "attempt", "warning"]
 
 
 @like_dataclass
@@ -36,6 +37,8 @@ class Step(Struct, frozen=True):
     kind: Kind
     """An `error` is one that the step raised and the task caught. The same name may follow with a later try.
 
+    An `attempt` is a failed one of a step that has retries of its own.
+
     A `warning` has no name. It records that a run departed from the saved steps, for example by skipping some.
     """
     value: Any = None
@@ -43,9 +46,9 @@ class Step(Struct, frozen=True):
     children: Waiting | None = None
     """The counts of the jobs of a `gather`."""
     until: datetime | None = None
-    """When a `sleep` ends, or a `signal` or `message` times out."""
+    """When a `sleep` ends, a `signal` or `message` times out, or the next `attempt` is due."""
     error: str | None = None
-    """The class and message of an `error`, the text of a `warning`, or "timed out" for a wait."""
+    """The class and message of an `error` or `attempt`, the text of a `warning`, or "timed out" for a wait."""
     pending: bool = False
     """Whether a `signal` or `message` has neither come nor timed out."""
 
@@ -59,6 +62,8 @@ class SavedStep(Struct, frozen=True):
     until: Micros | None = None
     jobs: Waiting | None = None
     error: str | None = None
+    attempt: str | None = None
+    """Which one an `attempt` was, such as "2 of 5"."""
 
     @property
     def receives(self) -> bool:
@@ -93,7 +98,12 @@ def step_links(store: WorkflowStore, job: str) -> list[Link]:
 
 def describe(store: WorkflowStore, step: Link) -> SavedStep:
     name, tag = split_name(step.name)
-    text = whole_result(store, step) if tag in (ERROR, SKIPPED) else None
+    text = whole_result(store, step) if tag in (ERROR, SKIPPED, ATTEMPT) else None
+    if tag == ATTEMPT:
+        if text is None:
+            return SavedStep(name, "attempt", error="forgotten meanwhile", attempt="?")
+        failed = step_attempts.read_attempt(text)
+        return SavedStep(name, "attempt", None, failed.until, None, failed.summary, f"{failed.number} of {failed.max_attempts}")
     if tag == ERROR:
         return SavedStep(name, "error", error="forgotten meanwhile" if text is None else step_errors.decode_error(text).summary)
     if tag == SKIPPED:

@@ -6,13 +6,22 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
-from typing import Any, NoReturn, ParamSpec, Protocol, TypeVar, overload
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
+from rota._utils.clock import Micros
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.threads import in_new_thread
 from rota.model.workflows import Joined
+from rota.rules.options import check_attempts, check_timeout
+from rota.rules.retry import DEFAULT, RetryPolicy
 from rota.stores.transactions import check_known
 from rota.tasks.outputs import HasOutput
 from rota.tasks.parents import Parent
+
+if TYPE_CHECKING:
+    from rota.rules import retry_policies
+else:
+    retry_policies = LazyModule("rota.rules.retry_policies")
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -27,14 +36,34 @@ class Gatherable(Protocol[R_co]):
     def enqueue_many(self, calls: Iterable[Sequence[Any]]) -> Sequence[HasOutput[R_co]]: ...
 
 
+class StepOptions(NamedTuple):
+    """The checked arguments of `CurrentJob.using`."""
+
+    max_attempts: int
+    policy: RetryPolicy
+    timeout: Micros | None
+
+
 class StepRunner(Protocol):
     """The steps of one attempt."""
 
     def step(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any: ...
     async def astep(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any: ...
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
     async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
@@ -110,6 +139,40 @@ class StepScope(Protocol):
     async def asave(self, step: NewStep) -> None: ...
 
 
+class BoundSteps:
+    """The steps of a job with retries and a timeout, as returned by `CurrentJob.using`. It can run any number of steps."""
+
+    __slots__ = ("_options", "_runner")
+
+    def __init__(self, runner: StepRunner, options: StepOptions) -> None:
+        self._runner = runner
+        self._options = options
+
+    def step(self, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Like `CurrentJob.step`."""
+        value: R = self._runner.step(name, function, args, kwargs, None, self._options)
+        return value
+
+    async def astep(self, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Like `CurrentJob.astep`."""
+        value: R = await self._runner.astep(name, function, args, kwargs, None, self._options)
+        return value
+
+    def step_within(self, connection: object, name: str, function: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Like `CurrentJob.step_within`. Before a retry it leaves the task function, so that the transaction rolls back."""
+        check_known(connection)
+        value: R = self._runner.step(name, function, args, kwargs, connection, self._options)
+        return value
+
+    async def astep_within(
+        self, connection: object, name: str, function: Callable[P, Awaitable[R]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> R:
+        """Async version of `step_within`."""
+        check_known(connection)
+        value: R = await self._runner.astep(name, function, args, kwargs, connection, self._options)
+        return value
+
+
 class StepMethods(ABC):
     """The part of `CurrentJob` for workflows."""
 
@@ -179,6 +242,35 @@ class StepMethods(ABC):
         value: R = await self._steps().astep(name, function, args, kwargs, connection)
         return value
 
+    def using(
+        self, *, max_attempts: int = 5, retry: object = DEFAULT, timeout: float | timedelta | str | None = None
+    ) -> BoundSteps:
+        """Give a step its own attempts, backoff and timeout for each attempt. They are spelled as in `Rota.task`.
+
+        The task gets only the error of the last attempt. Uncaught, that fails the job at once. Between attempts the job waits
+        as in `sleep`, without a slot. A manual retry of the failed job starts the count afresh.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> def ship(order: int) -> None:
+        ...     print("shipping")
+        ...     raise ConnectionError
+        >>> @app.task
+        ... def checkout(order: int) -> None:
+        ...     try:
+        ...         current_job().using(max_attempts=2, retry=0).step("ship", ship, order)
+        ...     except ConnectionError:
+        ...         current_job().step("refund", print, "refunding")
+        >>> job = checkout.enqueue(42)
+        >>> _ = app.drain()
+        shipping
+        shipping
+        refunding
+        >>> app.close()
+        """
+        limit = None if timeout is None else check_timeout("timeout", timeout)
+        return BoundSteps(self._steps(), StepOptions(check_attempts(max_attempts), retry_policies.policy_of(retry), limit))
+
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
         """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.
 
@@ -237,7 +329,7 @@ class StepMethods(ABC):
         """End this run, and start the job afresh with these arguments, atomically. A coroutine calls it without `await`.
 
         The job keeps its id, its key, its options and its unread messages. It forgets its steps and attempts, and gets the
-        deployed version. This leaves the function by raising a `BaseException`, so call it outside your transactions.
+        version of this code. This leaves the function by raising a `BaseException`, so call it outside your transactions.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")

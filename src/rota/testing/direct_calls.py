@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from itertools import count
 from typing import Any, NoReturn
 
 import msgspec
@@ -16,8 +17,10 @@ from rota.errors import ConfigError, NotSupported, WaitTimeout
 from rota.model import Claimed
 from rota.model.control import Continue
 from rota.model.jobs import Progress
+from rota.rules.step_attempts import is_for_job, next_delay
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
+from rota.tasks.steps import StepOptions
 
 
 @contextmanager
@@ -79,6 +82,16 @@ class FakeJob:
     """The positional and the keyword arguments of `continue_as_new`, if the task called it."""
 
 
+@contextmanager
+def _retrying(number: int, options: StepOptions | None) -> Iterator[None]:
+    """Swallow the error of a step's attempt if another follows."""
+    try:
+        yield
+    except Exception as error:
+        if options is None or is_for_job(error) or next_delay(error, number, options.max_attempts, options.policy, 0.5) is None:
+            raise
+
+
 class _Attempt:
     """Stands in for an attempt and for its step runner."""
 
@@ -120,16 +133,34 @@ class _Attempt:
         return self
 
     def step(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any:
-        value = self._record.steps[name] = function(*args, **kwargs)
-        return value
+        for number in count(1):
+            with _retrying(number, options):
+                self._record.steps[name] = function(*args, **kwargs)
+                break
+        return self._record.steps[name]
 
     async def astep(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any:
-        value = self._record.steps[name] = await function(*args, **kwargs)
-        return value
+        for number in count(1):
+            with _retrying(number, options):
+                self._record.steps[name] = await function(*args, **kwargs)
+                break
+        return self._record.steps[name]
 
     def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
         self._record.sleeps[name] = until

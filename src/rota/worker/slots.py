@@ -68,7 +68,7 @@ class Slots:
         self._record_waits: defaultdict[str, RecordWaits] = defaultdict(RecordWaits)
         """By task name, because only some tasks wait for the disk or for a busy event loop."""
         self._numbers = ClaimNumbers(lambda: [attempt.job.id for attempt in self._holding()])
-        self._owns = owns
+        self.owns = owns
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._waiting: deque[Attempt] = deque()
@@ -374,7 +374,7 @@ class Slots:
 
     def check_lease(self, attempt: Attempt, extra_tolerance: float = 0.0) -> None:
         """Keep a job from starting if the process stalled: its lease has expired, or its reserved start time is long past."""
-        if not self._owns(attempt.worker):
+        if not self.owns(attempt.worker):
             attempt.request_stop(LOST)
         elif attempt.reservation is not None and monotonic() > attempt.reservation.start_by + extra_tolerance:
             attempt.request_stop(MISSED)
@@ -388,10 +388,17 @@ class Slots:
 
     def start_timer(self, attempt: Attempt) -> None:
         """Start the attempt's clock, and track its deadline if the task has a timeout."""
-        attempt.start_clock(True, self._owns)
+        attempt.start_clock(True, self)
         if attempt.deadline is not None:
             self.timed.add(attempt)
             self.wakeup.notify()
+
+    def watch(self, attempt: Attempt) -> None:
+        """Track a deadline that an attempt has got while it runs."""
+        with self._lock:
+            if attempt in self.in_flight:
+                self.timed.add(attempt)
+        self.wakeup.notify()
 
     def _holding(self) -> list[Attempt]:
         """Return the attempts that may still write, including abandoned ones. The caller holds the lock."""

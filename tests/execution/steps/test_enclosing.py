@@ -438,3 +438,29 @@ def test_the_application_context_of_flask_is_no_transaction(apart, caplog):
     apart.app.wrap_jobs(Flask("shop").app_context)
     assert apart.run(lambda: current_job().step("s", lambda: None) or fail_once()) == ("succeeded", [], [])
     assert "step_within" not in caplog.text
+
+
+def _flaky(shop, failures):
+    """Return a function that writes a row, and then fails in its first calls."""
+
+    def write() -> None:
+        shop.write("ship")
+        shop.db.get().flush()
+        if shop.calls.count("ship") <= failures:
+            raise ConnectionError
+
+    return write
+
+
+@pytest.mark.parametrize("opened", ["by the step", "before", "within"])
+@pytest.mark.parametrize(("failures", "status", "rows"), [(2, "succeeded", ["pay", "ship"]), (3, "failed", [])])
+def test_a_failed_attempt_of_a_step_leaves_no_writes(shop, opened, failures, status, rows):
+    def flow():
+        job = current_job()
+        session = None if opened == "by the step" else shop.db.get()
+        retrying = job.using(max_attempts=3, retry=[0, 60])
+        step = partial(retrying.step_within, session) if opened == "within" else retrying.step
+        step("ship", _flaky(shop, failures))
+        job.step("pay", shop.write, "pay")
+
+    assert (*shop.run(flow, max_attempts=1), shop.calls.count("ship")) == (status, rows, [], 3)

@@ -589,3 +589,41 @@ def test_it_does_not_migrate(tmp_path: Path) -> None:
         with pytest.raises(SchemaMismatch, match="run `rota migrate` first"):
             rehearse(app)
         assert len(app.pending()) == 1
+
+
+def _reading(kind: type, *, pause: bool) -> Callable[[], None]:
+    def flow() -> None:
+        for turn in range(3):
+            current_job().receive_next("turn", kind)
+            if pause:
+                current_job().sleep(f"pause {turn}", "1h")
+
+    return flow
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize(
+    ("pause", "unread", "verdict"),
+    [(False, [2], "ok"), (False, ["x"], "fails"), (False, [2, "x"], "unjudged"), (True, [2], "ok"), (True, ["x"], "unjudged")],
+)
+def test_unread_messages_are_checked(release: Releases, pause: bool, unread: list[object], verdict: str) -> None:
+    old = release.waiting(_reading(object, pause=pause))
+    [job] = old.jobs()
+    job.post("turn", 1)
+    old.drain()
+    for value in unread:
+        job.post("turn", value)
+    assert [str(each.verdict) for each in rehearse(release(_reading(int, pause=pause)))] == [verdict]
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("has_begun", [False, True])
+@pytest.mark.parametrize("verb", ["signal", "post"])
+def test_input_whose_type_is_not_reached_is_not_ok(release: Releases, verb: str, has_begun: bool) -> None:
+    app = release(lambda: current_job().sleep("nap", "1h"))
+    job = app.tasks["flow"].enqueue()
+    if has_begun:
+        app.drain()
+    getattr(job, verb)("early", 1)
+    [found] = rehearse(app)
+    assert (str(found.verdict), "'early'" in (found.reason or "")) == ("unjudged", True)

@@ -116,6 +116,15 @@ class _ForwardingAttempt(Attempt):
     def warn(self, message: str, trace: str = "") -> None:
         self._send("warning", self.job.id, (message, trace))
 
+    def overrun(self, reason: str, is_saved: bool) -> None:
+        if self.ended is None:
+            self._send("overrun", self.job.id, (reason, is_saved))
+
+    @property
+    def may_be_overtaken(self) -> bool:
+        """This process does not know the worker's lease."""
+        return True
+
     def count_as_first(self) -> None:
         super().count_as_first()
         self._send("first", self.job.id, None)

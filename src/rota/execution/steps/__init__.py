@@ -8,6 +8,7 @@ Each module owns one part of the state:
 - `replay` and `order`: the order in which steps return, and the saved steps that the run has skipped.
 - `branches`: the waits that are pending concurrently with other calls, and when the job suspends.
 - `activity` and `blocking`: whether a branch is busy outside steps.
+- `attempts`: the retries and the timeout of one step.
 - `errors`: the errors of steps, and whether the task has caught them.
 - `waits` and `gathers`: sleeps, signals, messages and gathered jobs.
 - `continuation`: the messages that the run has got, and what the job keeps when it continues as new.

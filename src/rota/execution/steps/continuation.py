@@ -63,5 +63,7 @@ class Continuations:
         """Call it when no wait can take a message any more."""
         if self.args is None:
             return None
+        version = self._run.attempt.task.version
         with self._run.lock:
-            return Continuation(self.args, marks_of(list(self._journal.saved)), tuple(self._unreceived.values()), streams, mark)
+            marks, signals = marks_of(list(self._journal.saved)), tuple(self._unreceived.values())
+        return Continuation(self.args, marks, signals, streams, mark, version if version > 1 else None)

@@ -160,6 +160,17 @@ class StepResources:
                 if (is_used or has_lock or (joined is not None and joined[0] is resource)) and self._scope.follow(value):
                     self._followed = resource
 
+    async def after_error(
+        self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]
+    ) -> tuple[bool, bool]:
+        """Return whether a transaction around the step may have the writes of its failed call, and whether one is open.
+
+        Rota's own connection may be unable to write while one is open.
+        """
+        await self.before_save(function, args, kwargs)
+        activities = [await _activity(each.value, self._call) for each in self.own.enclosing().values()]
+        return self._scope.in_block or bool(self._used) or Activity.WRITTEN in activities, self._followed is not None
+
     def after_save(self) -> None:
         enclosing, step = self._enclosing, self._call.step
         safe = None if self._scope.is_elsewhere else self._followed

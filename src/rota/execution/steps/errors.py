@@ -187,6 +187,10 @@ class Errors:
         """If every replay would raise this error again, return the advice for the job's reason."""
         if isinstance(error, BaseExceptionGroup) and (found := next(filter(None, map(self.why_final, error.exceptions)), None)):
             return found
+        chain = list(causes(error)) if isinstance(error, Exception) else []
+        for call in (each.call for each in self._open if any(each.error is cause for cause in chain)):
+            if call.failed_attempts:
+                return f"the step {call.step!r} gave up after attempt {call.failed_attempts:,}"
         step = next((each.call.step for each in self._caught if each.error is error), None)
         return (
             step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"

@@ -57,7 +57,7 @@ class Journal:
         """The step that earlier runs saved last, until this run reaches it."""
         self._numbers: Counter[tuple[str, str]] = Counter()
         self._queue: deque[Entry] = deque()
-        self._written = self._last_warning = 0
+        self._written = self._last_warning = self._last_due = 0
         self._writing = threading.Lock()
 
     def load(self, *, patient: bool = True) -> None:
@@ -66,6 +66,8 @@ class Journal:
             return
         with suspended_if_unavailable():
             saved = self._read(self._run.reader() if patient else self._run.client.link_store())
+        if saved:
+            self._run.check_claim()
         with self._run.lock:
             if not self.is_loaded:
                 self.saved, self.replay_state = saved, read_replay_state(saved.items())
@@ -95,6 +97,17 @@ class Journal:
         with self._run.lock:
             self.saved[name] = text
             self._queue.append(Entry(name, text, children))
+
+    def add_due(self, name: str, text: str) -> None:
+        """Queue an entry that is written at the latest when the run ends."""
+        with self._run.lock:
+            self.add(name, text)
+            self._last_due = self._written + len(self._queue)
+
+    @property
+    def has_due(self) -> bool:
+        """Whether such an entry is queued."""
+        return self._written < self._last_due
 
     def add_numbered(self, step: str, tag: str, text: str) -> str:
         """Queue an entry under the lowest number that is free, and return its stored name."""
@@ -137,6 +150,7 @@ class Journal:
 
     def note_read(self, name: str, links: Iterable[Link]) -> None:
         """Note the links from which the wait with this stored name gets its outcome. They may be newer than the claim."""
+        self._run.check_claim()
         if not self.went_on_after(name):
             self._run.read_set.add(links)
 

@@ -14,12 +14,13 @@ from rota.execution.steps.gathers import Gather, GatherFailed, Gathers
 from rota.execution.steps.journal import Entry, Journal
 from rota.execution.steps.run import Call, Run, StepAttempt
 from rota.execution.steps.runner import Steps
+from rota.execution.steps.unread import Unread
 from rota.execution.steps.waits import SignalTimeout, Waits
 from rota.model import Link, State, Waiting
 from rota.model.control import Halt, Suspend
 from rota.rules.dependencies import is_missing
 from rota.rules.replay import TOP
-from rota.rules.steps import split_name
+from rota.rules.steps import split_name, wait_name
 from rota.stores.base import WorkflowStore
 from rota.tasks.children import Children, children_of
 from rota.tasks.steps import StepScope
@@ -41,6 +42,7 @@ class RehearsedSteps(Steps):
         """Whether the run has reached all the saved steps, or has reported those that it skipped."""
         self.retried: str | None = None
         """A step that a real run would call again before it reaches the remaining saved ones."""
+        self.unread = Unread()
         self._checking: set[Call] = set()
         """The waits whose saved data is being compared with the call."""
         super().__init__(attempt)
@@ -75,6 +77,22 @@ class RehearsedSteps(Steps):
         """Drop the item."""
 
     async def aemit(self, name: str, value: object) -> None: ...
+
+    def receive(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
+        self._note_type(name, kind)
+        return super().receive(name, kind, *args, **kwargs)
+
+    async def areceive(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
+        self._note_type(name, kind)
+        return await super().areceive(name, kind, *args, **kwargs)
+
+    async def _receive_next(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
+        self.unread.messages[name] = self._note_type(self._continuations.next_step(name), kind)
+        return await super()._receive_next(name, kind, *args, **kwargs)
+
+    def _note_type(self, step: str, kind: object) -> tuple[object, str]:
+        asked = self.unread.signals[step] = kind, wait_name(step, self.errors.tries[step])
+        return asked
 
     def _new_journal(self, run: Run) -> Journal:
         return _Journal(run, self._saved, self.warnings.append)

@@ -16,12 +16,13 @@ from rota._utils.threads import SerialThread, current_flow, interruptible_sleep,
 from rota.codec import Signature
 from rota.codec.step_arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
+from rota.execution.inputs import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
 from rota.model import AFTER, Claimed, Link
 from rota.model.control import Abandon, Halt, Suspend
 from rota.rules.replay import TOP, ended
-from rota.stores.base import SignalStore, WorkflowStore
+from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.extended import JournalStore, Locked
 from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.task import Task
@@ -55,7 +56,10 @@ class StepAttempt(Protocol):
     def timeout(self) -> Micros | None: ...
     @property
     def stops_for_good(self) -> bool: ...
+    @property
+    def may_be_overtaken(self) -> bool: ...
     def must_stop(self) -> bool: ...
+    def overrun(self, reason: str, is_saved: bool) -> None: ...
     def notice_stop(self) -> None: ...
     def disown(self) -> None: ...
     def diverge(self) -> None: ...
@@ -101,6 +105,10 @@ class Call:
     """For a sleep or a timeout that is over, its deadline."""
     arguments: StepArguments | None = None
     """Those for a step's function, with their digest from before that could change them."""
+    has_attempts: bool = False
+    """Whether the step has retries or a timeout of its own."""
+    failed_attempts: int = 0
+    """For such a step, how many attempts it has had, once the last has failed."""
     inner_tries: dict[str, int] = field(default_factory=dict)
     unsuccessful: Sequence[Link] = ()
     """For a gather that raises, the links to the jobs that have not succeeded."""
@@ -240,6 +248,19 @@ class Run:
         """End the run if the store has lost what it builds on."""
         if not self.read_set.holds(joining=joining):
             self.diverge()
+
+    def check_claim(self) -> None:
+        """Call it after a read. End the run if a later claim may have replaced what it read, as by continuing the job as new.
+
+        It asks the store only if the worker cannot vouch for the claim.
+        """
+        attempt = self.attempt
+        if not attempt.may_be_overtaken:
+            return
+        with suspended_if_unavailable():
+            rows = cast(Store, self.reader()).get([self.job.id])
+        if any(row.claim > self.job.claim for row in rows):
+            self.lose()
 
     def check_not_stopped(self) -> None:
         if self.stopped is not None:

@@ -21,6 +21,7 @@ from rota.codec.step_arguments import StepArguments
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.execution.inputs import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
+from rota.execution.steps.attempts import StepAttempts
 from rota.execution.steps.branches import Branches
 from rota.execution.steps.continuation import Continuations
 from rota.execution.steps.enclosing import Enclosing, StepResources
@@ -40,7 +41,7 @@ from rota.rules.options import check_name
 from rota.rules.replay import TOP, FailedTry, StoredError
 from rota.rules.steps import wait_name
 from rota.tasks.parents import Parent
-from rota.tasks.steps import StepScope, Timeout
+from rota.tasks.steps import StepOptions, StepScope, Timeout
 
 T = TypeVar("T")
 
@@ -76,18 +77,32 @@ class Steps:
         return Journal(run, self.streams.flush)
 
     def step(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=False)
         with self._using(name, blocking=True) as call:
             call.arguments = StepArguments(function, args, kwargs)
             if (saved := run_to_end(self._begin_step(call, scope))) is not None:
                 return self._replayed(call, codec, saved)
+            attempts = StepAttempts(self._run, self._journal, call, options, self._park)
             try:
-                resources = StepResources(self.enclosing, call, scope)
-                run_to_end(resources.before_call())
-                with self._calling(call), self._replay.running(call), scope.watching(), resources.own:
-                    value = function(*args, **kwargs)
+                while True:
+                    resources = run_to_end(self._begin_attempt(call, scope, attempts))
+                    with self._calling(call):
+                        attempts.raise_if_over()
+                        try:
+                            with self._replay.running(call), scope.watching(), resources.own, attempts.timed():
+                                value = function(*args, **kwargs)
+                            break
+                        except Exception as error:
+                            if not run_to_end(attempts.failed(error, partial(resources.after_error, function, args, kwargs))):
+                                raise
                 if inspect.isawaitable(value):
                     if isinstance(value, Coroutine):
                         value.close()  # otherwise Python warns that it was never awaited
@@ -99,21 +114,35 @@ class Steps:
                 raise
 
     async def astep(
-        self, name: str, function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], connection: object = None
+        self,
+        name: str,
+        function: Callable[..., Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
+        connection: object = None,
+        options: StepOptions | None = None,
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
         with self._using(name, blocking=False) as call, self._cancellable(call):
             call.arguments = StepArguments(function, args, kwargs)
             if (saved := await self._begin_step(call, scope)) is not None:
                 return self._replayed(call, codec, saved)
+            attempts = StepAttempts(self._run, self._journal, call, options, self._park)
             try:
-                resources = StepResources(self.enclosing, call, scope)
-                await resources.before_call()
-                with self._calling(call), self._replay.running(call), scope.watching():
-                    async with resources.own:
-                        value = function(*args, **kwargs)
-                        if inspect.isawaitable(value):
-                            value = await value
+                while True:
+                    resources = await self._begin_attempt(call, scope, attempts)
+                    with self._calling(call):
+                        attempts.raise_if_over()
+                        try:
+                            with self._replay.running(call), scope.watching():
+                                async with resources.own, attempts.atimed():
+                                    value = function(*args, **kwargs)
+                                    if inspect.isawaitable(value):
+                                        value = await value
+                            break
+                        except Exception as error:
+                            if not await attempts.failed(error, partial(resources.after_error, function, args, kwargs)):
+                                raise
                 await resources.before_save(function, args, kwargs)
                 return await self._save(call, scope, resources, codec, value)
             except Exception:
@@ -245,7 +274,8 @@ class Steps:
                 elif self.enclosing.joined is not None:
                     await run.io(call, self.enclosing.check_committed)
                 forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
-                if forgets or self._journal.has_warning or (run.halt is not None and self._replay.is_concurrent):
+                is_due = self._journal.has_warning or self._journal.has_due
+                if forgets or is_due or (run.halt is not None and self._replay.is_concurrent):
                     await run.io(call, self._journal.flush)
         except Suspend as suspend:
             self._branches.suspend(call, suspend, at_end=True)
@@ -339,8 +369,22 @@ class Steps:
             await self._run.io(call, self._journal.flush)
         self._check_may_begin(call)
         scope.check() if call.blocking else await scope.acheck()
+
+    async def _begin_attempt(self, call: Call, scope: StepScope, attempts: StepAttempts) -> StepResources:
+        """Return the resources for the next call of a step's function, when that is due."""
+        if await attempts.wait():
+            self._check_may_begin(call)
         self._numbers[call.step] += 1
         call.number = self._numbers[call.step]
+        resources = StepResources(self.enclosing, call, scope)
+        await resources.before_call()
+        return resources
+
+    async def _park(self, call: Call, suspend: Suspend) -> None:
+        """Hold a step between two attempts, as a sleep is held."""
+        if not self._may_park(call):
+            raise suspend
+        await self._branches.park(call, suspend)
 
     async def _saved_turn(self, call: Call) -> None:
         """Wait for the turn of a saved outcome. The task got it before, so a timeout around the step must not prevent that."""
@@ -443,6 +487,11 @@ class Steps:
     def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
         """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
         call, run = Call(check_name("step", name), running_step.get(), blocking, waits), self._run
+        if call.outer is not None and call.outer.has_attempts:
+            run.abandon(
+                f"{name!r} was called inside the step {call.outer.step!r}, which has retries and so can contain no step or "
+                "wait: move it out, or give the options to the inner steps"
+            )
         with run.lock:
             if name in self._used:
                 run.fail_for_repeat(name)

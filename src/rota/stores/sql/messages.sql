@@ -38,9 +38,9 @@ limit :limit
 (select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
 
 -- name: continue_job
--- Give a running job new arguments and all its attempts, if this claim is current and it is not being cancelled.
+-- Give a running job new arguments, a version and all its attempts, if this claim is current and it is not being cancelled.
 update rota_jobs
-set args = :args, excused = claim - 1, losses = 0, spared = null, version = null, progress = null,
+set args = :args, excused = claim - 1, losses = 0, spared = null, version = :job_version, progress = null,
     waits = case when waits is not null then 0 end
 where id = :job_id and worker = :worker and claim = :number and not cancelling
 

@@ -234,7 +234,7 @@ def _continuation_calls(worker: str, job: str, claim: int, continuation: Continu
     own = {"job_id": job, "worker": worker, "number": claim}
     names = {"names": list(continuation.names), "kept_names": [old for old, _ in continuation.signals]}
     calls: list[Call] = [
-        ("continue_job", own | {"args": continuation.args}),
+        ("continue_job", own | {"args": continuation.args, "job_version": continuation.version}),
         ("continue_attempts", own),
         ("continue_steps", own | names),
         *(("continue_signal", own | {"name": old, "wait_name": new}) for old, new in continuation.signals if old != new),

@@ -215,6 +215,14 @@ class Continuations:
         finish(store, worker, job, Snoozed(0, parked=True))  # it does not wait for the earlier child
         assert (state(store, id), state(store, child.id)) == (State.QUEUED, State.QUEUED)
 
+    def test_the_job_gets_the_version_of_the_code_that_continued_it(self, store: Store) -> None:
+        store = having(store, "take_message")
+        job = running(store, worker := join(store))
+        store.pin_version(worker, job.id, job.claim, 2)
+        finish(store, worker, job, continued(version=3))
+        assert [(each.version, each.jobs) for each in store.version_counts()] == [(3, 1)]
+        assert [each.version for each in claim(store, worker)] == [3]
+
     def test_named_signals_are_kept_and_named_links_deleted(self, store: Store) -> None:
         store = having(store, "take_message")
         job, late = running(store, worker := join(store)), wait_name("ok", 1)

@@ -372,6 +372,9 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
         elif step.receives and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
             lines.append(f"{step.name}: {step.kind} {step.error or waits + expects}")
+        elif step.kind == "attempt":
+            then = "" if step.until is None else f", retry at {iso_timestamp(step.until)}"
+            lines.append(f"{step.name}: attempt {step.attempt} failed{then}: {step.error}")
         elif step.error is not None:
             lines.append(f"{step.name}: caught {step.error}")
         elif step.kind == "sleep":

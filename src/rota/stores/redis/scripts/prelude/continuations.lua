@@ -16,7 +16,7 @@ end
 
 -- Apply a `rota.model.workflows.Continuation` to a running job, which the caller then requeues.
 local function continue_job(id, job, continuation)
-  local args, names, signals, streams, mark = unpack(continuation, 1, 5)
+  local args, names, signals, streams, mark, version = unpack(continuation, 1, 6)
   local counts, kept = Links.counts_key(id), {}
   for _, each in ipairs(signals) do
     local signal = Links.load(id, Links.field(each[1], 1))
@@ -38,5 +38,5 @@ local function continue_job(id, job, continuation)
   call('HDEL', texts_key(id), CAUSES)
   set_text(id, job, ARGS, args)
   set_text(id, job, PROGRESS, nil)
-  job[EXCUSED], job[LOSSES], job[SPARED], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil, nil
+  job[EXCUSED], job[LOSSES], job[SPARED], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil, version
 end

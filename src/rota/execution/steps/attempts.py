@@ -1,0 +1,176 @@
+"""The retries and the timeout of one step, from `CurrentJob.using`.
+
+To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
+"""
+
+from __future__ import annotations
+
+import logging
+import random
+import threading
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager, suppress
+from contextvars import copy_context
+
+import msgspec
+
+from rota._utils.clock import SECOND
+from rota._utils.durations import format_seconds
+from rota.codec.step_errors import restore_error
+from rota.errors import NotSupported
+from rota.execution.steps.errors import failed_try
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Call, Run
+from rota.execution.steps.waits import MIN_SLEEP
+from rota.model.control import Halt, Suspend
+from rota.rules.step_attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
+from rota.stores.fallback import implements
+from rota.tasks.steps import StepOptions
+
+log = logging.getLogger("rota")
+
+
+class StepAttempts:
+    """The attempts of one call of a step, in this run and in earlier ones. Without options, each method does nothing."""
+
+    def __init__(
+        self,
+        run: Run,
+        journal: Journal,
+        call: Call,
+        options: StepOptions | None,
+        park: Callable[[Call, Suspend], Awaitable[None]],
+    ) -> None:
+        self._run = run
+        self._journal = journal
+        self._call = call
+        self._options = options
+        self._park = park
+        self._timed_out: TimeoutError | None = None
+        """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
+        if options is not None:
+            call.has_attempts = True
+            if not (run.client.app.eager or implements(store := run.client.app.store, "take_message")):
+                run.fail(NotSupported(f"the store {store.url} does not support step retries: use SQLite, Postgres or Redis"))
+
+    async def wait(self) -> bool:
+        """Return when the next attempt is due, and whether one has failed before it."""
+        if self._options is None or (last := self._last()) is None:
+            return False
+        while (last.until or 0) > self._run.now() and not self._run.client.app.eager:
+            await self._park(self._call, self._suspension(last))
+        return True
+
+    def raise_if_over(self) -> None:
+        """If an earlier run has made the last attempt, raise its error."""
+        if self._options is not None and (last := self._last()) is not None and last.error is not None:
+            self._call.failed_attempts = last.number
+            try:
+                error = restore_error(last.error, self._call.step, self._run.attempt.task.function)
+            except Halt as halt:
+                self._run.fail(halt.error or RuntimeError(halt))
+            raise error
+
+    async def failed(self, error: Exception, transactions: Callable[[], Awaitable[tuple[bool, bool]]]) -> bool:
+        """Record an attempt's error. Return whether another follows in this run, or raise `Suspend` if in a later one.
+
+        `transactions` is `StepResources.after_error`. Only leaving the task function rolls back a transaction around the step.
+        """
+        run, call = self._run, self._call
+        if self._options is None or is_for_job(error) or run.attempt.interrupted or run.attempt.stop_noticed or call.halted:
+            return False
+        must_roll_back, is_locked = await transactions()
+        timed_out, self._timed_out = self._timed_out, None
+        last = (timed_out and self._last()) or self._record(error, self._options)
+        if not (must_roll_back or is_locked):  # otherwise the end of the run writes it
+            await run.io(call, self._journal.flush)
+        is_last = last.until is None
+        if run.client.app.eager:  # it runs a job once, so it cannot repeat a transaction
+            is_last |= must_roll_back
+        elif timed_out or (not is_last and (must_roll_back or is_locked)):
+            raise self._suspension(last, rolls_back=must_roll_back)
+        if is_last:
+            call.failed_attempts = last.number
+        return not is_last
+
+    @contextmanager
+    def timed(self) -> Iterator[None]:
+        """Surround a sync function. It cannot be stopped, so at its timeout the worker gives up the whole run."""
+        if (options := self._options) is None or options.timeout is None:
+            yield
+            return
+        run, lock, ended = self._run, threading.Lock(), threading.Event()
+
+        def expire() -> None:
+            with lock:
+                if ended.is_set() or run.attempt.interrupted:
+                    return
+                self._timed_out = error = self._timeout_error()
+                self._record(error, options)
+            is_saved = False
+            with suppress(Halt):
+                self._journal.flush()
+                is_saved = True
+            if not run.client.app.eager:
+                run.attempt.overrun(str(error), is_saved)
+
+        timer = threading.Timer(min(options.timeout / SECOND, threading.TIMEOUT_MAX), copy_context().run, [expire])
+        timer.name, timer.daemon = "rota-step-timeout", True
+        timer.start()
+        try:
+            yield
+        finally:
+            with lock:
+                ended.set()
+            timer.cancel()
+            if self._timed_out is not None:
+                raise self._timed_out
+
+    @asynccontextmanager
+    async def atimed(self) -> AsyncIterator[None]:
+        """Surround an async function, and cancel it at its timeout."""
+        if self._options is None or self._options.timeout is None:
+            yield
+            return
+        import asyncio
+
+        try:
+            async with asyncio.timeout(self._options.timeout / SECOND) as limit:
+                yield
+        except TimeoutError as error:
+            if limit.expired():
+                raise self._timeout_error() from error.__cause__
+            raise
+
+    def _timeout_error(self) -> TimeoutError:
+        seconds = ((self._options and self._options.timeout) or 0) / SECOND
+        return TimeoutError(f"the step {self._call.step!r} timed out after {seconds:g} s")
+
+    def _last(self) -> FailedAttempt | None:
+        failed = failed_attempts(self._journal.saved, self._call.step)
+        return next((each for each in reversed(failed) if each.tries == self._call.tries), None)
+
+    def _record(self, error: Exception, options: StepOptions) -> FailedAttempt:
+        """Decide what follows a failed attempt, and queue that."""
+        job, step, last = self._run.job, self._call.step, self._last()
+        number, saved, delay = last.number + 1 if last else 1, failed_try(error), None
+        try:
+            delay = next_delay(error, number, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
+        except Exception:
+            log.exception("the retry policy of the step %r of job %s failed, so the step is not retried", step, job.id)
+        until = None if delay is None else self._run.now() + delay
+        failed = FailedAttempt(number, options.max_attempts, saved.summary, until, None if until else saved, self._call.tries)
+        name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
+        self._journal.add_due(name, msgspec.json.encode(failed).decode())
+        if delay is not None:
+            log.warning(
+                "job %s (%s): attempt %d of %d of the step %r failed, and it is retried in %s: %s",
+                job.id, job.task, number, options.max_attempts, step, format_seconds(delay / SECOND), saved.summary,
+                exc_info=error,
+            )  # fmt: skip
+        return failed
+
+    def _suspension(self, last: FailedAttempt, *, rolls_back: bool = False) -> Suspend:
+        left = (last.until or 0) - self._run.now()
+        reason = f"retries the step {self._call.step!r} after {last.summary}" if last.until else last.summary
+        return Suspend(max(left, MIN_SLEEP) if left > 0 else 0, reason, rolls_back=rolls_back)

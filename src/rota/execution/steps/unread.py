@@ -1,0 +1,63 @@
+"""Checks the signals and messages that a rehearsed job has not read yet against the types that its task asks for."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+
+from rota.codec.typed import value_decoder
+from rota.errors import ArgumentsError
+from rota.model import Link, State
+from rota.model.rehearsal import Finding, Verdict
+from rota.rules.options import MAX_INT32
+from rota.rules.steps import INBOX, SIGNAL, split_name
+from rota.stores.base import WorkflowStore
+
+_PAGE = 200
+
+
+def sent_to(store: WorkflowStore, job: str) -> list[Link]:
+    """Return a job's signals, its unread messages, and the messages that its waits have taken."""
+    return [link for link in _links(store, job) if _is_sent(link) and link.n and link.outcome is State.SUCCEEDED]
+
+
+def _links(store: WorkflowStore, job: str) -> Iterator[Link]:
+    after = None
+    while page := store.links(job, _PAGE, None, after):
+        yield from page
+        if len(page) < _PAGE:
+            return
+        after = page[-1].name, page[-1].n if _is_sent(page[-1]) else MAX_INT32  # skip the rest of a stream or a gather
+
+
+def _is_sent(link: Link) -> bool:
+    return split_name(link.name)[1] in (SIGNAL, INBOX)
+
+
+class Unread:
+    """Collects the types that a rehearsal sees, each with the stored name of the wait that asked for it last."""
+
+    def __init__(self) -> None:
+        self.signals: dict[str, tuple[object, str]] = {}
+        """By step."""
+        self.messages: dict[str, tuple[object, str]] = {}
+        """By name."""
+
+    def check(self, sent: Sequence[Link], saved: Container[str]) -> Finding | None:
+        """Return what speaks against the input of `sent_to`. The replay itself checks that of the `saved` waits."""
+        filled, doubt = {link.name for link in sent}, None
+        for link in (each for each in sent if each.name not in saved):
+            name, tag = split_name(link.name)
+            what = f"the {'message' if tag == INBOX else 'signal'} {name!r}"
+            if (asked := (self.messages if tag == INBOX else self.signals).get(name)) is None:
+                doubt = doubt or f"it has not read {what} yet, and the rehearsal ends before the task asks for its type"
+                continue
+            kind, wait = asked
+            is_next = wait not in filled if tag == INBOX else wait == link.name
+            filled.add(wait)
+            try:
+                value_decoder(kind, what)(link.result or "null")
+            except ArgumentsError as error:
+                if is_next:
+                    return Finding(Verdict.FAILS, str(error))
+                doubt = doubt or f"it has unread input that does not fit the type which the task asked for last: {error}"
+        return None if doubt is None else Finding(Verdict.UNJUDGED, doubt)

@@ -1,0 +1,270 @@
+"""A step with its own retries and timeout: the task gets only its last error."""
+
+import asyncio
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from rota import Abandon, ConfigError, Retry, Rota, Snooze, current_job
+from rota.testing import Clock, drain_through, fake_job, rehearse
+from support.patience import PATIENCE
+from support.workers import working
+
+isolated_app = Rota()
+
+
+@pytest.fixture
+def clock():
+    return Clock()
+
+
+@pytest.fixture
+def app(store_url, clock):
+    with Rota(store_url, clock=clock, strict_steps="arguments") as app:
+        yield app
+
+
+class Service:
+    """Raises these errors, one for each call, and then succeeds."""
+
+    def __init__(self, *errors):
+        self.errors, self.calls = list(errors), 0
+
+    def call(self) -> str:
+        self.calls += 1
+        if self.errors:
+            raise self.errors.pop(0)
+        return "shipped"
+
+    async def acall(self) -> str:
+        return self.call()
+
+
+def down(times):
+    return Service(*(ConnectionError(f"down {number}") for number in range(1, times + 1)))
+
+
+def saga(app, service, is_async=False, **options):
+    def flow() -> str:
+        try:
+            return current_job().using(**options).step("ship", service.call)
+        except ConnectionError as error:
+            return current_job().step("refund", str, f"refunded after {error}")
+
+    async def aflow() -> str:
+        try:
+            return await current_job().using(**options).astep("ship", service.acall)
+        except ConnectionError as error:
+            return await current_job().astep("refund", asyncio.sleep, 0, f"refunded after {error}")
+
+    return app.task(aflow if is_async else flow, name="flow", keep_result=True, max_attempts=1).enqueue()
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize(("failures", "result"), [(2, "shipped"), (9, "refunded after down 3")])
+def test_the_task_gets_the_value_or_the_last_error(app, is_async, failures, result):
+    job = saga(app, service := down(failures), is_async, max_attempts=3, retry=["1h", "1d"])
+    app.drain()
+    assert (job.refresh().status, service.calls) == ("scheduled", 1)
+    assert "It waits to retry the step 'ship', whose attempt 1 of 3 failed: ConnectionError: down 1." in str(
+        app.explain(job.id)
+    )
+    assert [str(each.verdict) for each in rehearse(app)] == ["ok"]
+    job.retry()  # an early run does not shorten the delay
+    drain_through(app, minutes=59)
+    assert service.calls == 1
+    drain_through(app, hours=23)
+    assert service.calls == 2
+    drain_through(app, hours=2)
+    assert (job.result(), service.calls) == (result, 3)
+    assert [(step.kind, step.error) for step in job.steps()[:2]] == [("attempt", f"ConnectionError: down {n}") for n in (1, 2)]
+
+
+@pytest.mark.all_stores(quick=True)
+def test_an_uncaught_last_error_fails_the_job_and_a_manual_retry_counts_afresh(app):
+    service = down(5)
+    task = app.task(lambda: current_job().using(max_attempts=3, retry=5).step("ship", service.call), name="flow")
+    job = task.enqueue()
+    drain_through(app, days=1)
+    assert (job.refresh().status, service.calls) == ("failed", 3)
+    assert "down 3 (the step 'ship' gave up after attempt 3)" in job.reason
+    job.retry()
+    drain_through(app, days=1)
+    assert (job.refresh().status, service.calls) == ("succeeded", 6)
+
+
+def test_a_later_run_gets_the_last_error_without_another_call(app):
+    service, seen = down(9), []
+
+    @app.task(retry=0, max_attempts=2)
+    def flow() -> None:
+        try:
+            current_job().using(max_attempts=2, retry=0).step("ship", service.call)
+        except ConnectionError as error:
+            seen.append(str(error))
+        raise ValueError
+
+    flow.enqueue()
+    app.drain()
+    assert (seen, service.calls) == (["down 2", "down 2"], 2)
+
+
+def test_a_compensation_that_fails_is_retried_with_the_job(app):
+    service, refund = down(9), down(1)
+
+    @app.task(retry=0)
+    def flow() -> None:
+        try:
+            current_job().using(max_attempts=2, retry=0).step("ship", service.call)
+        except ConnectionError:
+            current_job().step("refund", refund.call)
+
+    job = flow.enqueue()
+    app.drain()
+    assert (job.refresh().status, service.calls, refund.calls) == ("succeeded", 2, 2)
+
+
+def test_a_task_that_calls_the_step_again_starts_another_count(app):
+    service = down(3)
+
+    @app.task(max_attempts=1)
+    def flow() -> None:
+        for _ in range(2):
+            with suppress(ConnectionError):
+                current_job().using(max_attempts=2, retry=5).step("ship", service.call)
+
+    job = flow.enqueue()
+    drain_through(app, 60)
+    assert (job.refresh().status, service.calls) == ("succeeded", 4)
+
+
+@pytest.mark.parametrize(
+    ("errors", "status", "calls"),
+    [
+        ([KeyError()], "failed", 1),
+        ([Abandon("no")], "failed", 1),
+        ([Snooze(1)] * 3, "succeeded", 4),
+        ([Retry(1)], "succeeded", 2),
+        ([Retry(1)] * 2, "failed", 2),
+    ],
+)
+def test_the_policy_and_the_control_exceptions_decide(app, errors, status, calls):
+    job = saga(app, service := Service(*errors), max_attempts=2, retry={KeyError: None, Exception: "1d"})
+    drain_through(app, 60)
+    assert (job.refresh().status, service.calls) == (status, calls)
+
+
+def test_other_branches_go_on_while_a_step_waits_for_its_retry(app):
+    slow, quick, order = down(1), down(2), []
+
+    async def branch(name, service, delay):
+        await current_job().using(retry=delay).astep(name, service.acall)
+        await current_job().astep(f"after {name}", asyncio.to_thread, order.append, name)
+
+    @app.task(max_attempts=1)
+    async def flow() -> None:
+        await asyncio.gather(branch("slow", slow, "1d"), branch("quick", quick, "1min"))
+
+    job = flow.enqueue()
+    drain_through(app, hours=1)
+    assert (order, slow.calls) == (["quick"], 1)
+    drain_through(app, days=1)
+    assert (job.refresh().status, order, slow.calls, quick.calls) == ("succeeded", ["quick", "slow"], 2, 3)
+    assert "warning" not in {step.kind for step in job.steps()}
+
+
+def test_a_step_with_retries_refuses_a_step_inside_it(app):
+    job = app.task(lambda: current_job().using().step("outer", current_job().sleep, "nap", 1), name="flow").enqueue()
+    app.drain()
+    assert "'nap' was called inside the step 'outer', which has retries" in job.refresh().reason
+
+
+def test_a_failed_attempt_enqueues_nothing_in_its_block(app):
+    service, mailed = down(2), []
+    mail = app.task(lambda: mailed.append(1), name="mail")
+
+    def ship() -> str:
+        mail.enqueue()
+        return service.call()
+
+    @app.task(max_attempts=1)
+    def flow() -> None:
+        with app.together():
+            current_job().using(retry=0).step("ship", ship)
+
+    flow.enqueue()
+    app.drain()
+    assert (service.calls, mailed) == (3, [1])
+
+
+def test_an_async_step_is_cancelled_at_its_timeout(app):
+    calls = []
+
+    async def hang() -> None:
+        calls.append(1)
+        await asyncio.Event().wait()
+
+    @app.task(max_attempts=1)
+    async def flow() -> None:
+        await current_job().using(max_attempts=2, retry=0, timeout=0.01).astep("ship", hang)
+
+    job = flow.enqueue()
+    app.drain()
+    assert ("the step 'ship' timed out after 0.01 s" in job.refresh().reason, len(calls)) == (True, 2)
+
+
+def timing_out(hang) -> str:
+    try:
+        return current_job().using(max_attempts=2, retry=0, timeout=0.05).step("ship", hang)
+    except TimeoutError as error:
+        return current_job().step("refund", str, str(error))
+
+
+def test_a_worker_goes_on_without_a_sync_step_that_hangs(store_url):
+    released, calls = threading.Event(), []
+
+    def hang() -> str:
+        calls.append(1)
+        released.wait(PATIENCE)
+        return "too late"
+
+    with Rota(store_url) as app, working(app, concurrency=2):
+        try:
+            job = app.task(lambda: timing_out(hang), name="flow", keep_result=True, max_attempts=1).enqueue()
+            assert (job.wait(PATIENCE).result(), len(calls)) == ("the step 'ship' timed out after 0.05 s", 2)
+        finally:
+            released.set()
+
+
+@isolated_app.task(isolated=True, keep_result=True, max_attempts=1)
+def hanging() -> str:
+    return timing_out(lambda: time.sleep(600))
+
+
+@pytest.mark.slow
+def test_an_isolated_process_is_killed_at_the_timeout_of_a_step(tmp_path: Path, monkeypatch):
+    monkeypatch.setenv("ROTA_URL", f"sqlite:///{tmp_path}/jobs.db")
+    with isolated_app, working(isolated_app, concurrency=1):
+        assert hanging.enqueue().wait(PATIENCE).result() == "the step 'ship' timed out after 0.05 s"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_eager_mode_retries_at_once(is_async):
+    with Rota("memory://", eager=True) as app:
+        assert saga(app, down(9), is_async, max_attempts=3, retry="1d").result() == "refunded after down 3"
+
+
+def test_a_fake_job_retries_at_once():
+    with fake_job():
+        assert current_job().using(retry="1d").step("ship", down(4).call) == "shipped"
+        with pytest.raises(ConnectionError, match="down 5"):
+            current_job().using(retry="1d").step("again", down(5).call)
+
+
+@pytest.mark.parametrize("options", [{"max_attempts": 0}, {"retry": "soon"}, {"timeout": 0}])
+def test_wrong_options_are_refused(options):
+    with fake_job(), pytest.raises(ConfigError, match=next(iter(options))):
+        current_job().using(**options)
