@@ -268,3 +268,25 @@ def test_a_fake_job_retries_at_once():
 def test_wrong_options_are_refused(options):
     with fake_job(), pytest.raises(ConfigError, match=next(iter(options))):
         current_job().using(**options)
+
+
+def test_a_signal_can_win_against_a_step_that_waits_for_its_retry(app):
+    service = down(9)
+
+    @app.task(keep_result=True, max_attempts=1)
+    async def flow() -> str:
+        job = current_job()
+        ship = asyncio.create_task(job.using(retry="1h").astep("ship", service.acall))
+        stop = asyncio.create_task(job.areceive("stop", str))
+        [winner], losers = await asyncio.wait([ship, stop], return_when=asyncio.FIRST_COMPLETED)
+        for loser in losers:
+            loser.cancel()
+        await job.asleep("pause", "1d")
+        return winner.result()
+
+    job = flow.enqueue()
+    drain_through(app, minutes=90)
+    job.signal("stop", "stopped")
+    drain_through(app, days=2)
+    assert (job.result(), service.calls) == ("stopped", 2)
+    assert "warning" not in {step.kind for step in job.steps()}

@@ -464,3 +464,19 @@ def test_a_failed_attempt_of_a_step_leaves_no_writes(shop, opened, failures, sta
         job.step("pay", shop.write, "pay")
 
     assert (*shop.run(flow, max_attempts=1), shop.calls.count("ship")) == (status, rows, [], 3)
+
+
+@pytest.mark.parametrize("is_open", [False, True])
+def test_a_failed_attempt_of_an_async_step_leaves_no_writes(shop, is_open):
+    async def ship() -> None:
+        await shop.awrite("ship")
+        await (await shop.adb.aget()).flush()
+        if len(shop.calls) == 1:
+            raise TimeoutError
+
+    async def flow():
+        if is_open:
+            await shop.adb.aget()
+        await current_job().using(retry=60, timeout=PATIENCE).astep("ship", ship)
+
+    assert shop.run(flow, max_attempts=1) == ("succeeded", ["ship"], [])
