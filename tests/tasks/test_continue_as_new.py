@@ -316,16 +316,18 @@ def test_a_run_that_has_lost_its_claim_gets_nothing_of_a_later_round(app, read):
         job, attempt = current_job(), attempt_of(current_job())
         if read == "message":
             job.step("first", str)
-        if attempt.job.claim == 1:
+        if attempt.job.claim == (2 if read == "message" else 1):  # a wait must have been saved
             attempt.overseer = Lapsed()
             finish(app.store, attempt.worker, attempt.job, Released("frozen"), now=app.now())
-            for number in (1, 2):
-                app.get(job.id).post("turn", number)
             with ThreadPoolExecutor(1) as other:
                 other.submit(app.drain).result()
-        got.append((round, job.step("round", int, round) if read == "step" else job.receive_next("turn", int)))
+        got.append((round, job.step("round", lambda: round) if read == "step" else job.receive_next("turn", int)))
         job.continue_as_new(2) if round == 1 else job.sleep("day", "1d")
 
-    loop.enqueue(1)
+    job = loop.enqueue(1)
+    if read == "message":
+        app.run_one()
+        for number in (1, 2):
+            job.post("turn", number)
     app.run_one()
     assert got == [(1, 1), (2, 2)]
