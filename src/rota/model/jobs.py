@@ -72,6 +72,19 @@ class Inserted(Struct, frozen=True, gc=False):
     existed: bool = False
 
 
+class Envelope(Struct, frozen=True):
+    """A message that is posted to a key, with all that it takes to deliver it to another job. It is stored as JSON."""
+
+    job: NewJob
+    """The job to insert if none has the key. A job with this id was therefore started by this message."""
+    inbox: str
+    value: str
+    posted: str | None = None
+    """As in `Message`."""
+    id_key: str | None = None
+    """The lasting key that records its id. That key has no task, and the id of `job`."""
+
+
 class TaskRow(Struct, frozen=True):
     """A task's declared defaults, stored so that a process without the task's code can enqueue with them."""
 

@@ -125,6 +125,14 @@ class Posted(Enum):
     FULL = "full"
 
 
+class Delivery(Struct, frozen=True):
+    """The result of posting a message to a key."""
+
+    posted: Posted
+    job: str | None = None
+    """The job that has the key. It is unknown for a duplicate."""
+
+
 class Appended(Enum):
     """The result of a write that builds on links that the run knows."""
 

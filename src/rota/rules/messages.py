@@ -1,20 +1,29 @@
 """The names under which messages are stored, and those of the waits for them.
 
 A message lies in its job's inbox until the job asks for it. The job then makes it the signal of its wait.
+
+A message that is posted to a key has an envelope until it is read. When its job ends, the envelope decides where it goes.
 """
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Iterable
+
 from rota.errors import ConfigError, JobNotFound, MoveRefused
-from rota.model import State
+from rota.model import NewJob, State
 from rota.rules.options import check_name
-from rota.rules.steps import INBOX, POSTED, stored_name
+from rota.rules.steps import ENVELOPE, INBOX, POSTED, split_name, stored_name
 
 MESSAGE = "message"
 """The field that the saved value of a wait has if it is for a message."""
 MESSAGE_SIZE = 100
 """The bytes that an unread message counts besides its value."""
 NO_MESSAGES = "eager mode runs a job when it is enqueued, so no message can reach it: use rota.testing.fresh_store(app)"
+ID_UNTIL = "7d"
+"""How long the id of a message that is posted to a key lasts by default."""
+MAX_COUNTED = 100
+"""The most unread messages that a warning counts."""
 _MAX_NAME = 180
 """The name of a step has room for this and a number."""
 
@@ -33,6 +42,38 @@ def inbox_name(name: str) -> str:
 def posted_name(name: str, id: str) -> str:
     """Return the stored name of the link that records a message's id."""
     return f"{stored_name('', POSTED).removesuffix('0')}{name}\x1e{id}"
+
+
+def envelope_name(inbox: str) -> str:
+    """Return the stored name of the envelopes of an inbox's messages."""
+    return stored_name(split_name(inbox)[0], ENVELOPE)
+
+
+def check_starts(job: NewJob) -> None:
+    """Raise `ConfigError` unless a message can start this job."""
+    if job.key is None:
+        raise ConfigError(f"post needs the key of the job that gets the message: write {job.task}.using(key=…).post(…)")
+    refused = {
+        "replace": job.replace,
+        "key_until": job.key_waiting or job.key_for,
+        "after": job.after,
+        "sequence": job.sequence,
+    }
+    if option := next((name for name, used in refused.items() if used), None):
+        raise ConfigError(
+            f"a job that a message starts cannot have `{option}`: omit it, or enqueue {job.task} and post to that job"
+        )
+
+
+def unread_warning(inboxes: Iterable[str]) -> str:
+    """Return the warning for a job that has ended with unread messages, given the inbox of each.
+
+    >>> unread_warning(map(inbox_name, ["item", "item", "checkout"]))
+    "it ended with unread messages: 2 of 'item', 1 of 'checkout'"
+    """
+    counts = Counter(split_name(inbox)[0] for inbox in inboxes)
+    listed = ", ".join(f"{count} of {name!r}" for name, count in counts.items())
+    return f"it ended with unread messages: {listed}{', or more' if counts.total() >= MAX_COUNTED else ''}"
 
 
 def message_step(name: str, number: int) -> str:

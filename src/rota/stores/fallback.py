@@ -71,6 +71,7 @@ _REFUSALS = {
     "permit_holders": "{url} cannot list the jobs of a limit: its store lacks permit_holders() and held_jobs()",
     "pin_version": "the store {url} does not support the `version` of tasks: omit it, or use SQLite, Postgres or Redis",
     "post": "the store {url} does not support messages: use SQLite, Postgres or Redis",
+    "post_to_key": "the store {url} does not support a message that starts its job: use SQLite, Postgres or Redis",
     "take_message": "the store {url} does not support messages: use SQLite, Postgres or Redis",
     "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
     "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",

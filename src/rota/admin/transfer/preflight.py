@@ -8,6 +8,7 @@ from rota.admin.transfer.endpoints import Endpoint
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import ExportedJob, Filter, TransferLock
 from rota.rules.dependencies import uses_signals
+from rota.rules.messages import envelope_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.shared.transfer_lock import abandoned_error, check_acquirable
@@ -17,6 +18,7 @@ _LOCATIONS = "file, schema or prefix"
 _FEATURES: dict[str, tuple[str, Callable[[ExportedJob], object]]] = {
     "save_step": ("dependencies, steps or sequences", lambda each: each.links or each.job.sequence),
     "signal": ("signals, streams or halting sequences", uses_signals),
+    "post_to_key": ("messages to keys", lambda each: any(link.name.endswith(envelope_name("")) for link in each.links)),
     "backlogs": ("fairness keys", lambda each: each.job.fair),
     "cancel_expired": ("expiry", lambda each: each.job.expires_at),
     "debounce": ("debounce", lambda each: each.job.replaced is not None),

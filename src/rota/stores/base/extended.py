@@ -36,12 +36,13 @@ from rota.model import (
 )
 from rota.model.admin import PrunePosition, PruneRule
 from rota.model.batches import Group, ItemClaim
+from rota.model.jobs import Envelope
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.limits import KeySize
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import Appended, Message, Posted, Restart
+from rota.model.workflows import Appended, Delivery, Message, Posted, Restart
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
@@ -585,7 +586,18 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
         """Append a message to its inbox, record its id and wake the job like `signal`, atomically. Durable on return.
 
         A known id is a duplicate even if the job has finished. Otherwise raises `MoveRefused` for such a job, or `JobNotFound`.
-        A retry that drops all steps also drops the job's messages and their ids.
+        A retry that drops all steps also drops the job's messages. Every retry drops the ids of the messages that it drops.
+        """
+        ...
+
+    def post_to_key(self, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None = None) -> Delivery:
+        """Insert the envelope's job unless its key is held, and `post` to the holder, atomically. Raises the gate `ENVELOPES`.
+
+        The message is a duplicate while its `id_key` lasts, which is for `id_for`, or if the holder has its id.
+
+        If a job succeeds, or its run ends it and it is not kept, its unread messages of this kind are posted to the key again,
+        in order and ahead of later ones. That may take a `promote`. The message that started the job is not, and neither are
+        those of any other job that ends. These stay with their job, which a `promote` logs, and lose their ids when it is deleted.
         """
         ...
 

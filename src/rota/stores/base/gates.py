@@ -30,3 +30,5 @@ LASTING_KEYS = Gate(schema=33, layout=7)
 """Stored schedules with a lasting key, which an older worker would drop. Other jobs need nothing of their workers."""
 KEY_SIZES = Gate(schema=34, layout=7)
 TASK_RETENTION = Gate(schema=34, layout=7)
+ENVELOPES = Gate(schema=37, layout=8)
+"""Messages that are posted to a key. An older worker would not hand them over."""

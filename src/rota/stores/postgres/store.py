@@ -27,7 +27,8 @@ from rota.model import (
     State,
     Transition,
 )
-from rota.model.workflows import Appended, Message, Posted, Restart
+from rota.model.jobs import Envelope
+from rota.model.workflows import Appended, Delivery, Message, Posted, Restart
 from rota.stores.base.extended import Locked, LockedJob, retry_delay
 from rota.stores.postgres.connection import LOGIN, Login
 from rota.stores.postgres.database import PostgresDatabase
@@ -183,6 +184,9 @@ class PostgresStore(SqlStore):
 
     def post(self, message: Message, now: Micros | None = None) -> Posted:
         return self._patiently(lambda store: store.post(message, now))
+
+    def post_to_key(self, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None = None) -> Delivery:
+        return self._patiently(lambda store: store.post_to_key(envelope, max_size, id_for, now))
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
         return self._patiently(lambda store: store.retry_from(id, restart, now, only))

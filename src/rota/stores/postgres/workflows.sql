@@ -125,3 +125,7 @@ insert into rota_links (job, name, n, parent, is_strict, output, outcome, result
 select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
        link ->> 6, link ->> 7, link ->> 8, (link ->> 9)::bigint, link ->> 10, (link ->> 11)::bigint
 from jsonb_array_elements(:entries) as link
+
+-- name: brief_locks
+-- Let the transaction fail rather than wait long for another.
+select set_config('lock_timeout', '20ms', true)

@@ -8,8 +8,8 @@ from rota.errors import SchemaMismatch
 from rota.model import Migration
 from rota.stores.redis.client import Client
 
-VERSION = 7
-"""The layout version that this release supports. Versions 2 to 7 only add to version 1, so a store needs no migration."""
+VERSION = 8
+"""The layout version that this release supports. Versions 2 to 8 only add to version 1, so a store needs no migration."""
 NEEDS = 1
 """The minimum version that a process must support to use a new store. The use of a gated feature raises it."""
 _NAME = "0001_layout"

@@ -37,6 +37,7 @@ from rota.model.jobs import FIELDS, Is, fields
 from rota.model.lasting_keys import REQUEST_SPAN
 from rota.model.queries import VersionCount
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
+from rota.stores.shared.unread import Undelivered
 
 
 class Fields(Struct, array_like=True, frozen=True, gc=False):
@@ -142,7 +143,9 @@ _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None, str |
 _Rescued = tuple[str, str, str, int, str, State, str]
 """[id, task, queue, attempt, worker, state, worker's name]"""
 _rescued = msgpack.Decoder(tuple[list[_Rescued], Micros | None]).decode
-_promoted = msgpack.Decoder(tuple[int, Micros | None, int, int, int | None, tuple[tuple[str, str], ...]]).decode
+_promoted = msgpack.Decoder(
+    tuple[int, Micros | None, int, int, int | None, tuple[tuple[str, str], ...], list[Undelivered]]
+).decode
 _pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, list[Any]]]]).decode
 _Pause = tuple[Micros, Micros | None, str]
 """[paused at, until, by]"""
@@ -444,9 +447,10 @@ def rescued(reply: bytes) -> Reaped:
     return Reaped([Lost(canonical_id(id), *rest) for id, *rest in rows], next_in)  # type: ignore[arg-type]
 
 
-def promoted(reply: bytes) -> Promoted:
+def promoted(reply: bytes) -> tuple[Promoted, list[Undelivered]]:
     """Decode the reply of `promote.lua`."""
-    return Promoted(*_promoted(reply))
+    fields = _promoted(reply)
+    return Promoted(*fields[:6]), [each._replace(job=canonical_id(each.job)) for each in fields[6]]
 
 
 def pauses(reply: bytes) -> tuple[Micros, list[PauseRow]]:

@@ -12,8 +12,9 @@ from msgspec import Struct
 _FOLDER = Path(__file__).with_name("scripts")
 
 _PRELUDE = (
-    *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links", "jobs"),
-    *("claims", "workers", "gates", "dependencies", "transitions", "batches", "settle", "lasting_keys", "new_jobs"),
+    *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links"),
+    *("lasting_keys", "unread", "jobs"),
+    *("claims", "workers", "gates", "dependencies", "transitions", "batches", "settle", "new_jobs", "messages"),
     *("expiry", "limits", "handover", "search", "repair", "schedules", "history"),
     *("skipping", "rotation", "continuations"),
 )

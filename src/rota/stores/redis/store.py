@@ -63,12 +63,13 @@ from rota.model import (
 )
 from rota.model.admin import PrunePosition, PruneRule
 from rota.model.batches import Group, ItemClaim
+from rota.model.jobs import Envelope
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.limits import KeySize
 from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart, version_link
+from rota.model.workflows import VERSION_LINK, Appended, Delivery, Message, Posted, Restart, version_link
 from rota.rules.admission import Costs
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Size
@@ -101,6 +102,7 @@ from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.lifecycle import Once
 from rota.stores.shared.options import flag, integer, reply_seconds, seconds, text
 from rota.stores.shared.passwords import Password, check_password
+from rota.stores.shared.unread import log_undelivered
 from rota.stores.shared.waiters import Waiters
 
 _MAINTENANCE_INTERVAL = 10.0
@@ -353,7 +355,9 @@ class RedisStore:
         return records.pauses(self._ready().run("pauses"))[1]
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:
-        return records.promoted(self._ready().run("promote", min(limit, MAX_PER_SCRIPT), now=now))
+        promoted, undelivered = records.promoted(self._ready().run("promote", min(limit, MAX_PER_SCRIPT), now=now))
+        log_undelivered(undelivered)
+        return promoted
 
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         return redis_schedules.schedules(self._ready(), now)
@@ -553,6 +557,9 @@ class RedisStore:
 
     def post(self, message: Message, now: Micros | None = None) -> Posted:
         return workflows.post(self._ready(), message, now)
+
+    def post_to_key(self, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None = None) -> Delivery:
+        return workflows.post_to_key(self._ready(), envelope, max_size, id_for, now)
 
     def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
         return workflows.take_message(self._ready(), worker, job, claim, known, inbox, wait)

@@ -8,13 +8,14 @@ from hashlib import sha1
 from itertools import islice
 from operator import attrgetter
 
-from msgspec import msgpack
+from msgspec import json, msgpack
 from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import NEVER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
+from rota.model.jobs import Envelope
 from rota.model.signal_waits import PartialWaits, SignalWait
-from rota.model.workflows import Appended, Message, Posted
+from rota.model.workflows import Appended, Delivery, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.messages import message_refused
 from rota.rules.steps import INBOX, POSTED, STREAM, split_name
@@ -34,6 +35,7 @@ _counters = msgpack.Decoder(list[list[str]]).decode
 _appended = msgpack.Decoder(Appended).decode
 _signalled = msgpack.Decoder(tuple[bool, State | None]).decode
 _posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
+_delivery = msgpack.Decoder(tuple[Posted, str | None]).decode
 _first_links = msgpack.Decoder(list[tuple[str, int, State, str | None, Micros | None]]).decode
 _KEPT_PER_SCRIPT = 100
 """Each may have a large result."""
@@ -145,6 +147,11 @@ def post(client: Client, message: Message, now: Micros | None) -> Posted:
     if posted is None:
         raise message_refused(message.job, state)
     return posted
+
+
+def post_to_key(client: Client, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None) -> Delivery:
+    posted, job = _delivery(client.run("post_to_key", json.encode(envelope).decode(), max_size, id_for, now=now))
+    return Delivery(posted, job and canonical_id(job))
 
 
 def take_message(client: Client, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:

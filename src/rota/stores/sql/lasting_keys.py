@@ -30,7 +30,7 @@ def add_steps(
     for job in jobs:
         if name := _name(job):
             firsts.setdefault(name, job)
-    holders = yield from _reserve(firsts, now)
+    holders = yield from reserve_steps(firsts, now)
     reserved = {name: job for name, job in firsts.items() if name not in holders}
     rest = [job for job in jobs if (name := _name(job)) is None or reserved.get(name) is job]
     results = dict(zip((job.id for job in rest), (yield from add(rest)) if rest else (), strict=True))
@@ -83,7 +83,7 @@ def _name(job: NewJob) -> KeyName | None:
     return None if job.key is None or job.key_for is None else (job.task, job.key)
 
 
-def _reserve(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict[KeyName, str]]:
+def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict[KeyName, str]]:
     """Reserve the keys that are free, and return the holders of the others."""
     holders: dict[KeyName, str] = {}
     left = dict(sorted(jobs.items()))  # one order keeps concurrent batches from deadlocking

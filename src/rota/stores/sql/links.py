@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from functools import cache, partial
 from operator import itemgetter
 from typing import NamedTuple, TypeVar
 
+import msgspec
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.errors import ConfigError, StoreUnavailable
 from rota.model import Dependency, Inserted, NewJob, State
+from rota.model.lasting_keys import NO_TASK
 from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
-from rota.rules.steps import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
+from rota.rules.steps import GATHER, POSTED, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches import NewItems
@@ -129,13 +132,14 @@ def retry_finished(
         ids = sorted(moved)
         retried += ids
         sequences |= {id: name for id, name in names if id in moved}
-        for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
-            run("delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
-        if restart is None:
-            delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
-        else:
-            forget(run, ids, restart)
-            restart = None
+        with releasing_ids(run, ids):
+            for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
+                run("delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
+            if restart is None:
+                delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
+            else:
+                forget(run, ids, restart)
+                restart = None
         waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
         listening.update(id for id, name in waits if name.endswith(TAGS[GATHER]))
         run("delete_predecessors", {"ids": ids})
@@ -162,6 +166,24 @@ def retry_finished(
         run("count_waits", {"ids": linked})
         run("begin_waiting", {"ids": [id for id in linked if id not in listening]})
     return retried
+
+
+@contextmanager
+def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
+    """Delete the ids of the messages that these jobs lose in the block, so that their senders can post them again."""
+    params = {"ids": ids, "name": stored_name("", POSTED).removesuffix("0")}
+    before = run("message_arrivals", params)
+    yield
+    if any(value is not None for *_, value in before):
+        had, has = (
+            {(job, arrival) for job, _, arrival, value in rows if value is None}
+            for rows in (before, run("message_arrivals", params))
+        )
+        for job, name, arrival, value in before:
+            if value is not None and (job, arrival) in had and (job, arrival) not in has:
+                run("delete_named", {"job_id": job, "names": [name]})
+                if lasting := msgspec.json.decode(value):
+                    run("delete_key", {"task": NO_TASK, "key": lasting[0], "job_id": lasting[1]})
 
 
 def delete_steps(run: Run, ids: list[str]) -> None:

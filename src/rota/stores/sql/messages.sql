@@ -17,17 +17,65 @@ values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name = :name), 0), false, false, 'ended',
     'succeeded', :result, {next_arrival}
 )
-returning n
+returning n, arrival + 0
 
 -- name: count_message
--- Note that a message has woken its job.
-update rota_links set stage = 'counted' where job = :job_id and name = :name and n = :number
+-- Note that a message, and its envelope `:mark`, have woken their job.
+update rota_links set stage = 'counted' where job = :job_id and name in (:name, :mark) and n = :number
+
+-- name: message_arrivals
+-- The arrivals of these jobs' signals and messages, and the ids of the messages with their values.
+select job, name, arrival, case when name like :name || '%' then coalesce(result, 'null') end
+from rota_links
+where job in :ids and arrival is not null
 
 -- name: take_message
 -- Make the oldest message of an inbox the signal of a wait, unless that has one or has timed out.
 update rota_links set name = :wait_name, n = 1, stage = 'counted'
 where job = :job_id and name = :name and n = (select min(n) from rota_links where job = :job_id and name = :name)
   and (select true from rota_links where job = :job_id and name = :wait_name and n = 1) is null
+returning arrival
+
+-- name: open_envelope
+-- Delete the envelope of the message with this arrival.
+delete from rota_links where job = :job_id and name = :name and arrival = :until
+
+-- name: insert_envelope
+-- Store the envelope of a message. It is pending like the message.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
+values (:job_id, :name, :number, false, false, 'ended', 'succeeded', :result, :until)
+
+-- name: abandon_envelopes
+-- Do what the trigger `rota_job_ended` does, for finished jobs that have got an envelope since or are about to be deleted.
+update rota_links set stage = 'abandoned', outcome = {ended_state}
+where job in :ids and name like '%' || :name and stage <> 'abandoned'
+
+-- fragment: ended_state
+coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
+
+-- name: abandoned_envelopes
+-- The pending envelopes of the jobs that have ended, each with how its job ended and whether that is still stored.
+select cast(job as text), name || '', n + 0, result || '', arrival + 0,
+       case when stage = 'abandoned' then outcome || '' else {ended_state} end,
+       coalesce((select 1 from rota_history where id = rota_links.job), (select 1 from rota_jobs where id = rota_links.job), 0)
+from rota_links
+where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+  and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
+
+-- name: keep_envelope
+-- Leave a pending envelope with its job.
+update rota_links set stage = 'counted', outcome = 'succeeded'
+where job = :job_id and name = :name and n = :number and stage <> 'counted'
+returning 1
+
+-- name: delete_message
+-- Delete an unread message or its envelope.
+delete from rota_links where job = :job_id and name = :name and n = :number and arrival = :until
+returning 1
+
+-- name: brief_locks
+-- Let the transaction fail rather than wait long for another, where the database can.
+select 1
 
 -- name: unread_messages
 -- The first of a job's unread messages.

@@ -13,9 +13,11 @@ from rota.errors import StoreUnavailable
 from rota.model import State
 from rota.model.workflows import AFTER
 from rota.rules.dependencies import ABANDONED, DELETED, cancel_reason
+from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Call
 from rota.stores.sql.batches import start_calls
 from rota.stores.sql.database import Database, Run, Send
+from rota.stores.sql.envelopes import hand_over
 from rota.stores.sql.links import NewLink, links_json, new_link
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transitions import cancel_waiting
@@ -24,6 +26,8 @@ _MAX_LINKS = 1_000
 """The most links to settle in one call."""
 _MAX_ROUNDS = 20
 """The most transactions in one call. A cancellation moves down a chain by one job in each."""
+
+_ENVELOPE = envelope_name("")
 
 
 class Settlement(NamedTuple):
@@ -46,7 +50,9 @@ def settle(database: Database, now: Micros | None) -> Settlement:
     """
     links = queued = 0
     for _ in range(_MAX_ROUNDS):
-        done, more = database.fast_transaction(partial(_round, limit=_MAX_LINKS - links, now=now))
+        done, more, has_envelopes = database.fast_transaction(partial(_round, limit=_MAX_LINKS - links, now=now))
+        if has_envelopes and (handed := hand_over(database, now)):
+            done = Settlement(done.links + handed, done.queued + 1)
         links, queued = links + done.links, queued + done.queued
         if not (more and done.links) or links >= _MAX_LINKS:
             break
@@ -60,7 +66,8 @@ def settle_if_pending(database: Database, now: Micros | None) -> None:
             settle(database, now)
 
 
-def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Settlement, bool]:
+def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Settlement, bool, bool]:
+    """Return what was settled, whether links are still pending, and whether envelopes may have been abandoned."""
     run = one_by_one(send)
     pending = [
         _Pending(address, new_link(*link), stage, State(outcome or State.CANCELLED), reason if outcome else DELETED)
@@ -68,12 +75,13 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
     ]
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
     counted, relinked = _count(send, [each for each in pending if each.stage == "ended"], now)
-    stopped = _cancel_children(run, [each.link for each in pending if each.stage == "abandoned"], now)
+    stopped = _cancel_children(run, [each.link for each in pending if each.stage == "abandoned" and each.link.parent], now)
     opened = _open(run, [each.link for each in pending if each.stage == "new"] + stopped + relinked)
     _delete_orphans(run, {link.job for link in stopped})
     done = Settlement(counted.links + opened, counted.queued)
     notify: list[Call] = [("notify", {})] if counted.links or stopped else []
-    return done, bool(commit([*notify, ("links_pending", {})])[-1])
+    more = bool(commit([*notify, ("links_pending", {})])[-1])
+    return done, more, more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
 
 
 def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[Settlement, list[NewLink]]:
@@ -117,6 +125,8 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
             *cancellations,
         ]
     )
+    if late := {each.link.job for each in ended if each.link.name.endswith(_ENVELOPE)} - locked - busy:
+        send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
     _delete_orphans(one_by_one(send), jobs - locked - busy)
     relinked = [NewLink(id, AFTER, 0, other) for id, other in earlier.items()]
     queued = {id for rows in results[: 1 + len(woken)] for id, is_queued, *_ in rows if is_queued}

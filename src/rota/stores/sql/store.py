@@ -65,12 +65,13 @@ from rota.model import (
 )
 from rota.model.admin import PrunePosition, PruneRule
 from rota.model.batches import Group, ItemClaim
+from rota.model.jobs import Envelope
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.model.limits import KeySize
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
-from rota.model.workflows import VERSION_LINK, Appended, Message, Posted, Restart
+from rota.model.workflows import VERSION_LINK, Appended, Delivery, Message, Posted, Restart
 from rota.rules import dependencies
 from rota.rules.admission import Costs
 from rota.rules.keys import spellings
@@ -86,6 +87,7 @@ from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
 from rota.stores.sql import (
     batches,
+    envelopes,
     lasting_keys,
     messages,
     migrate,
@@ -614,6 +616,10 @@ class SqlStore:
             lambda run: run_steps(run, messages.post_steps(message, now, may_lock=True)), index_scans=True
         )
 
+    def post_to_key(self, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None = None) -> Delivery:
+        steps = partial(envelopes.post_steps, envelope, max_size, id_for, now, may_lock=True)
+        return self._database.transaction(lambda run: run_steps(run, steps()), index_scans=True)
+
     def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
         return self._database.transaction(lambda run: messages.take_message(run, worker, job, claim, known, inbox, wait))
 
@@ -797,6 +803,8 @@ class SqlStore:
 
     def seal(self, seal: TransferLock) -> None:
         self._database.acquire_transfer_lock(seal)
+        if seal.leaving:
+            envelopes.hand_over_for_transfer(self._database, seal.id)
 
     def unseal(self, seal: TransferLock) -> bool:
         return self._database.release_transfer_lock(seal)

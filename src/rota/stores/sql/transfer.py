@@ -10,9 +10,12 @@ from rota._utils.clock import Micros
 from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
 from rota.model.logs import LogRow
 from rota.rules.dependencies import parent_ids, uncounted
+from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Params, Row
+from rota.stores.base.gates import ENVELOPES
 from rota.stores.sql import rows
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.gate import require_steps
 from rota.stores.sql.links import batches
 from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sql.workflows import kept_outcome, link
@@ -93,6 +96,8 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
             fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
             run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
         run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
+        if any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links):
+            run_steps(run, require_steps(ENVELOPES))
     return len(new)
 
 

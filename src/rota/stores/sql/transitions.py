@@ -14,11 +14,12 @@ from rota.model.starts import INTERRUPTED_PREFIX
 from rota.model.workflows import Restart
 from rota.rules.crashes import SUSPECT_AFTER, may_be_spared, total_losses
 from rota.rules.dependencies import RESTARTED
+from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.links import delete_steps, forget, reopen_followers, retry_finished
+from rota.stores.sql.links import delete_steps, forget, releasing_ids, reopen_followers, retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 
@@ -206,10 +207,11 @@ def _retry(
     drops_steps, names = fresh or restart is not None, set(restart.names if restart else ())
     children = run("unfinished_children", {"ids": [*waiting, *finished]}) if drops_steps else []
     if drops_steps and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
-        if restart is None:
-            delete_steps(run, linked)
-        else:
-            forget(run, linked, restart)
+        with releasing_ids(run, linked):
+            if restart is None:
+                delete_steps(run, linked)
+            else:
+                forget(run, linked, restart)
         for query in ("count_waits", "release_linked"):
             run(query, {"ids": linked, "now": now})
     if drops_steps and waiting:
@@ -333,6 +335,7 @@ def prune(run: Run, params: Params, query: str = "prunable_ids") -> list[Micros]
 
 
 def _delete_finished(run: Run, ids: list[str]) -> None:
+    run("abandon_envelopes", {"ids": ids, "name": envelope_name("")})
     for query in ("end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
         run(query, {"ids": ids})
 

@@ -134,9 +134,11 @@ update rota_jobs set cancelling = true where id in :ids and waits > 0
 
 -- name: delete_steps
 -- Delete the steps of these jobs, the links to their children, their signals, and their items except the last of each stream.
+-- An envelope that is about to be handed over stays.
 delete from rota_links as l
 where job in :ids and name > ''
   and not ({is_item} and n = (select max(n) from rota_links where job = l.job and name = l.name))
+  and not (stage = 'abandoned' and parent is null and outcome = 'succeeded')
 
 -- name: delete_named
 -- Delete a job's links with these names.

@@ -30,6 +30,7 @@ from rota.testing.contract.dependencies import Dependencies
 from rota.testing.contract.dependency_ends import DependencyEnds
 from rota.testing.contract.deploys import RollingDeploys
 from rota.testing.contract.edits import Editing, EditingHeld
+from rota.testing.contract.envelopes import Envelopes
 from rota.testing.contract.expiry import Expiry
 from rota.testing.contract.extremes import Extremes
 from rota.testing.contract.fences import Fences
@@ -105,6 +106,7 @@ class StoreContract(
     Signals,
     Messages,
     Continuations,
+    Envelopes,
     RetriesFromSteps,
     SignalsForRetries,
     GatheredAtMostOnce,

@@ -86,9 +86,26 @@ end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 caller_promotes = true
 
+local unread = {} -- the envelopes to deliver again
+
+-- Take back a job's unread messages that were posted to its key. The one that started it stays, or it could start jobs forever.
+local function take_back(id)
+  for _, envelope in ipairs(Unread.envelopes(id)) do
+    if envelope.id ~= id then
+      unread[#unread + 1] = envelope
+      local inbox, n = envelope.inbox, envelope.n
+      call('HDEL', Links.key(id), Links.field(inbox, n), Links.field(Unread.envelopes_name(inbox), n))
+    end
+  end
+end
+
 local function finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
-  if FINAL[outcome] and not ended[END_KEEP] and not (job[HALT] and outcome == 'failed') then
+  local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not (job[HALT] and outcome == 'failed')
+  if job[LINKED] and job[KEY] and (is_dropped and not job[CANCELLING] or not is_dropped and outcome == 'succeeded') then
+    take_back(id)
+  end
+  if is_dropped then
     unindex_job(id, job)
     delete_job(id, job, outcome, result, reason)
     return
@@ -196,40 +213,51 @@ end
 
 for _, each in ipairs(awaited_successes) do Links.end_all(each[1], 'succeeded', each[2]) end
 if #ends > 0 then finish_rest() end
-local followers = #succeeded_links > 0 and Settle.count_succeeded_links()
-for _, each in ipairs(cooldowns) do start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
-if handover then
-  if followers and #followers > 0 then notify() end
-  local passed, permits = Handover.run(worker, queues, limit, handover)
-  return done(array(4) .. pack(stale, has_link_work) .. list(passed) .. pack(permits))
+
+local function claim_and_reply()
+  local followers = #succeeded_links > 0 and Settle.count_succeeded_links()
+  for _, each in ipairs(cooldowns) do start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
+  if handover then
+    if followers and #followers > 0 then notify() end
+    local passed, permits = Handover.run(worker, queues, limit, handover)
+    return done(array(4) .. pack(stale, has_link_work) .. list(passed) .. pack(permits))
+  end
+  if plain_only then
+    flush()
+    Partitions.flush()
+    needs_admit = #Limits.due_partitions(plain_only[1], worker, 1) > 0
+  end
+  if limit > 0 and not needs_admit and call('HEXISTS', WORKERS, worker) == 1 then
+    repeat
+      local wanted = limit - #claimed
+      local ids, taken, keys
+      if skip then
+        ids, keys = Skipping.peek(worker, queues, wanted, skip)
+        for number = 1, claim(ids) do call('ZREM', keys[number], ids[number]) end
+      else
+        ids, taken = peek_waitlists('queued', queues, wanted)
+        needs_admit = plain_only and any_needs_admit(ids, taken)
+        if needs_admit then break end
+        local fitting = claim(ids)
+        if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
+        for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
+      end
+    until #ids < wanted or #claimed == limit or bytes_left <= 0
+  end
+  for number = 1, followers and #followers or 0 do
+    if load(followers[number])[STATE] == 'queued' then notify() end
+  end
+  if plain_only then
+    local status = pack({}, needs_admit, Limits.until_available(plain_only[1]) or nil)
+    return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. status)
+  end
+  return done(array(3) .. pack(stale, has_link_work) .. list(claimed))
 end
-if plain_only then
-  flush()
-  Partitions.flush()
-  needs_admit = #Limits.due_partitions(plain_only[1], worker, 1) > 0
-end
-if limit > 0 and not needs_admit and call('HEXISTS', WORKERS, worker) == 1 then
-  repeat
-    local wanted = limit - #claimed
-    local ids, taken, keys
-    if skip then
-      ids, keys = Skipping.peek(worker, queues, wanted, skip)
-      for number = 1, claim(ids) do call('ZREM', keys[number], ids[number]) end
-    else
-      ids, taken = peek_waitlists('queued', queues, wanted)
-      needs_admit = plain_only and any_needs_admit(ids, taken)
-      if needs_admit then break end
-      local fitting = claim(ids)
-      if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
-      for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
-    end
-  until #ids < wanted or #claimed == limit or bytes_left <= 0
-end
-for number = 1, followers and #followers or 0 do
-  if load(followers[number])[STATE] == 'queued' then notify() end
-end
-if plain_only then
-  local status = pack({}, needs_admit, Limits.until_available(plain_only[1]) or nil)
-  return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. status)
-end
-return done(array(3) .. pack(stale, has_link_work) .. list(claimed))
+
+if #unread == 0 then return claim_and_reply() end
+
+-- stage: Only a job that leaves messages unread needs the code that adds jobs.
+
+flush()
+for _, envelope in ipairs(unread) do Messages.deliver(envelope, math.huge) end
+return claim_and_reply()

@@ -32,6 +32,7 @@ local function load_links(id, job, links, ticket, kept)
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)
     Links.add(id, name, n, link)
+    if name:sub(-#ENVELOPE) == ENVELOPE then require_version(ENVELOPES_VERSION) end
     if not link[OUTCOME] then call('HSET', AWAITED, link[PARENT], 1) end
     if uncounted or not link[OUTCOME] then Links.add_work(uncounted and COUNT or ARM, id, Links.field(name, n)) end
     if not link[OUTCOME] and name ~= '' and job[STATE] == 'cancelled' then Links.add_work(ABANDON, id, link[PARENT]) end

@@ -1,6 +1,6 @@
 -- flags: none
 -- Cancel up to `limit` expired jobs, settle as many links, and queue as many scheduled jobs that are due, earliest first: [now,
--- limit]. Returns the fields of `Promoted`.
+-- limit]. Returns the fields of `Promoted`, and the undelivered messages to log.
 
 local expired = cancel_expired(input[2])
 local settled, promoted = Settle.run(input[2])
@@ -36,4 +36,6 @@ local next_at = math.min(score(scheduled_by(2 ^ 63, 1, 'WITHSCORES')), score(cal
 if (settled > 0 or has_link_work) and call('EXISTS', LINK_WORK) == 1 then next_at = now end
 local run_at = next_stored_run(now - 60000000)
 local next_in, run_in = next_at < math.huge and math.max(0, next_at - now) or nil, run_at and math.max(0, run_at - now)
-return done(array(6) .. pack(promoted, next_in, #expired, settled, run_in) .. list(expired))
+local undelivered = call('LRANGE', UNDELIVERED, 0, -1)
+if #undelivered > 0 then call('DEL', UNDELIVERED) end
+return done(array(7) .. pack(promoted, next_in, #expired, settled, run_in) .. list(expired) .. list(undelivered))

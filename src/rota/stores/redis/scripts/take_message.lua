@@ -14,6 +14,14 @@ for n = tonumber(first) or 1, tonumber(last) or 0 do
   if message then
     Links.add(id, wait, 1, message)
     Links.remove(id, Links.field(inbox, n), message)
+    local envelopes = Unread.envelopes_name(inbox)
+    if call('HDEL', Links.key(id), Links.field(envelopes, n)) == 1 then
+      if n == tonumber(call('HGET', counts, envelopes .. '\0last')) then
+        call('HDEL', counts, envelopes .. '\0first', envelopes .. '\0last')
+      else
+        call('HSET', counts, envelopes .. '\0first', n + 1)
+      end
+    end
     if n == tonumber(last) then
       call('HDEL', counts, inbox .. '\0first', inbox .. '\0last', inbox .. '\0size')
     else

@@ -21,6 +21,7 @@ local function retry_job(id, job, fresh, restart)
   unindex_job(id, job)
   local children = {}
   if job[LINKED] then
+    local arrivals, message_ids = Unread.arrivals(id)
     if FINAL[state] then Dependencies.drop_rejected(id) end
     if restart then
       local kept = {}
@@ -36,6 +37,7 @@ local function retry_job(id, job, fresh, restart)
     elseif state == 'succeeded' then
       Dependencies.drop_steps(id, job)
     end
+    Unread.release_ids(id, arrivals, message_ids)
   end
   if job[TASK_VERSION] and (fresh or restart or state == 'succeeded') and not Links.has_steps(id) then job[TASK_VERSION] = nil end
   waiting = waiting and job[WAITS] ~= nil

@@ -1,0 +1,38 @@
+-- Older processes go on: until the first message is posted to a key.
+
+-- The same function as before, but it first marks the envelopes of the job's unread messages as abandoned, for `promote`. Their
+-- outcome is the job's. A job that its run has ended and that is not kept counts as succeeded, because it cannot be retried.
+create or replace function rota_end_links() returns trigger language plpgsql
+set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $links$ declare
+    ended record;
+    begin
+    perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
+    select state, reason, result into ended from ROTA_HISTORY where id = old.id;
+    if old.key is not null then
+        update ROTA_LINKS
+        set stage = 'abandoned',
+            outcome = coalesce(
+                ended.state, case when old.worker is not null and not old.cancelling then 'succeeded' else 'cancelled' end
+            )
+        where job = old.id and name like '%' || chr(31) || 'envelope' || chr(31) || '0';
+    end if;
+    if old.awaited then
+        update ROTA_LINKS
+        set stage = 'ended', outcome = ended.state, reason = case when ended.state <> 'succeeded' then ended.reason end,
+            result = case when output then ended.result end
+        where parent = old.id and stage = 'open';
+    end if;
+    if old.waits > 0 and coalesce(ended.state = 'cancelled', old.cancelling) then
+        update ROTA_LINKS
+        set stage = 'abandoned'
+        where ctid = any(array(
+            select ctid from ROTA_LINKS where job = old.id and name > '' and stage in ('new', 'open') for update skip locked
+        ));
+    end if;
+    if old.waits is not null and ended.state is null then
+        delete from ROTA_LINKS where job = old.id and stage <> 'abandoned';
+    elsif old.sequence is not null then
+        update ROTA_HISTORY set sequence = old.sequence where id = old.id;
+    end if;
+    return null;
+end $links$;

@@ -1,0 +1,83 @@
+-- What becomes of messages that a job leaves unread or drops; see `rota.stores.base.extended.ExtendedStore.post_to_key`.
+
+local Unread = {}
+
+-- The end of the name of an inbox's envelopes.
+local ENVELOPE = '\31envelope\0310'
+
+-- The messages that `promote` has to report, each as the fields of `rota.stores.shared.unread.Undelivered`.
+local UNDELIVERED = base .. ':undelivered'
+
+function Unread.envelopes_name(inbox) return inbox:sub(1, -#INBOX - 1) .. ENVELOPE end
+
+-- Decode a `rota.model.jobs.Envelope`. It also gets its `text`, and the `id` of its job as that is stored.
+function Unread.decode(text)
+  local envelope = cjson.decode(text)
+  for _, fields in ipairs({envelope, envelope.job}) do
+    for name, value in pairs(fields) do
+      if value == cjson.null then fields[name] = nil end
+    end
+  end
+  envelope.text, envelope.id = text, envelope.job.id:gsub('-', '')
+  return envelope
+end
+
+-- Return a job's envelopes, oldest first, each with the number `n` of its message.
+function Unread.envelopes(id)
+  local counts, found = Links.counts_key(id), {}
+  for _, field in ipairs(call('HKEYS', counts)) do
+    if field:sub(-#ENVELOPE - 5) == ENVELOPE .. '\0last' then
+      local name = Links.name(field)
+      local first, last = unpack(call('HMGET', counts, name:sub(1, -#ENVELOPE - 1) .. INBOX .. '\0first', field))
+      for n = tonumber(first) or 1, tonumber(last) do
+        local link = Links.load(id, Links.field(name, n))
+        if link then
+          local envelope = Unread.decode(link[LINK_RESULT])
+          envelope.n, envelope.arrival, found[#found + 1] = n, link[ARRIVAL], envelope
+        end
+      end
+    end
+  end
+  table.sort(found, function (one, other) return one.arrival < other.arrival end)
+  return found
+end
+
+-- Delete the lasting key of a message's id, if the message with this job in its envelope has it.
+function Unread.release_id(id_key, id)
+  local member, holder = Lasting.find('', id_key)
+  if member and holder == id then Lasting.delete(member) end
+end
+
+-- Report the envelopes of a job that has ended. If it is being deleted, their messages lose their ids.
+function Unread.report(id, job, is_dropped)
+  for _, envelope in ipairs(Unread.envelopes(id)) do
+    if is_dropped and envelope.id_key then Unread.release_id(envelope.id_key, envelope.id) end
+    call('RPUSH', UNDELIVERED, record(id, job[TASK], envelope.inbox, is_dropped))
+    call('LTRIM', UNDELIVERED, -1000, -1)
+    has_link_work = true
+    if not caller_promotes then notify() end
+  end
+end
+
+-- Return the arrivals of a job's signals and messages as a set, and the links of the ids of its messages by their fields.
+function Unread.arrivals(id)
+  local arrivals, ids = {}, {}
+  Links.each(id, function (field, link)
+    if not link[ARRIVAL] then return end
+    if field:sub(1, #POSTED) == POSTED then ids[field] = link else arrivals[link[ARRIVAL]] = true end
+  end)
+  return arrivals, ids
+end
+
+-- Delete the ids of the messages that a job has lost since `Unread.arrivals` returned these.
+function Unread.release_ids(id, had, ids)
+  if not next(ids) then return end
+  local has = Unread.arrivals(id)
+  for field, link in pairs(ids) do
+    if had[link[ARRIVAL]] and not has[link[ARRIVAL]] then
+      if call('HDEL', Links.key(id), field) == 1 then call('HINCRBY', Links.counts_key(id), POSTED .. '\0count', -1) end
+      local lasting = link[LINK_RESULT] and cjson.decode(link[LINK_RESULT])
+      if lasting then Unread.release_id(lasting[1], (lasting[2]:gsub('-', ''))) end
+    end
+  end
+end

@@ -1,0 +1,30 @@
+-- Older processes go on: until the first message is posted to a key.
+
+-- The same trigger as before, but it first marks the envelopes of the job's unread messages as abandoned, for `promote`. Their
+-- outcome is the job's. A job that its run has ended and that is not kept counts as succeeded, because it cannot be retried.
+drop trigger rota_job_ended;
+
+create trigger rota_job_ended after delete on rota_jobs when old.awaited or old.waits is not null begin
+    update rota_links
+    set stage = 'abandoned',
+        outcome = coalesce(
+            (select state from rota_history where id = old.id),
+            case when old.worker is not null and not old.cancelling then 'succeeded' else 'cancelled' end
+        )
+    where old.key is not null and job = old.id and name like '%' || char(31) || 'envelope' || char(31) || '0';
+    update rota_links
+    set stage = 'ended',
+        (outcome, reason, result) = (
+            select state, case when state <> 'succeeded' then reason end, case when output then result end
+            from rota_history
+            where id = old.id
+        )
+    where parent = old.id and stage in ('new', 'open', 'abandoned');
+    update rota_links
+    set stage = 'abandoned'
+    where job = old.id and name > '' and stage in ('new', 'open')
+      and coalesce((select state = 'cancelled' from rota_history where id = old.id), old.cancelling);
+    delete from rota_links
+    where job = (select old.id where not exists (select 1 from rota_history where id = old.id)) and stage <> 'abandoned';
+    update rota_history set sequence = old.sequence where id = old.id and old.sequence is not null;
+end;
