@@ -17,7 +17,7 @@ from rota.rules.waits import Wait
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_result
-from rota.tasks.saved_steps import SavedStep, describe, step_links
+from rota.tasks.saved_steps import SavedStep, describe, step_links, unread_warnings
 
 MAX_STEPS = 100
 """The most steps of a job that are described."""
@@ -59,6 +59,7 @@ def marks_of(store: Store, job: JobRow) -> Marks:
     tagged = [(*split_name(link.name), link) for link in links]
     rejected = {name for name, tag, _ in tagged if tag == REJECTED}
     warnings = [describe(flows, link).error or "" for _, tag, link in tagged if tag == SKIPPED]
+    warnings += unread_warnings(extended(store), job.id) if job.state.final else []
     return Marks(expected_types(flows, links), rejected, warnings + _logged_warnings(store, job))
 
 

@@ -5,12 +5,14 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
+from msgspec.structs import replace
 
-from rota._utils.clock import Micros, machine_now
+from rota._utils.clock import Duration, Micros, machine_now
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.write_guard import check_may_write
@@ -21,6 +23,7 @@ from rota.app.together import Together, parents_together
 from rota.codec import Signature
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
+from rota.model.lasting_keys import NO_TASK
 from rota.model.logs import LogRow
 from rota.rules.options import Options
 from rota.rules.schedules import Timing, timing_of
@@ -38,7 +41,7 @@ from rota.tasks.current_job import running_job
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks import AnyHook, When, checked_hook
-from rota.tasks.job import Job, in_transaction, not_found, result_of
+from rota.tasks.job import Job, in_transaction, not_found, of_task, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import Entry, warn_of_oversized_step
@@ -405,6 +408,51 @@ class Client:
         check_may_write("posts a message")
         self._join_test([job])
         return await messages.Post(self, job, name, value, id, self.joined_connection(connection)).asend()
+
+    def post_to_key(
+        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+    ) -> Job[Any] | None:
+        self._check_not_inserting()
+        with self._posting(job, message, id_until, connection) as (post, handle):
+            return handle(self._post_eagerly(post) if self.app.eager else post.send())
+
+    async def apost_to_key(
+        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+    ) -> Job[Any] | None:
+        with self._posting(job, message, id_until, connection) as (post, handle):
+            return handle(await (run_lending_loop(partial(self._post_eagerly, post)) if self.app.eager else post.asend()))
+
+    @contextmanager
+    def _posting(
+        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+    ) -> Iterator[tuple[messages.PostToKey, Callable[[Inserted | Job[Any] | None], Job[Any] | None]]]:
+        """Surround a post to a key with the enqueue hooks. Yield it with a function that turns its result into a handle."""
+        check_may_write("posts a message")
+        connection = self.joined_connection(connection)
+        with HookedEnqueue(self.hooks, self.max_payload, job.task, job) if self.hooks.has_enqueue else nullcontext() as hooked:
+
+            def handle(result: Inserted | Job[Any] | None) -> Job[Any] | None:
+                jobs = [result] if isinstance(result, Job) else []
+                if isinstance(result, Inserted):
+                    jobs = [Job(self, result.id, None, result.existed)]
+                    jobs = jobs if connection is None else in_transaction(jobs)
+                return next(iter(of_task(job.task, jobs if hooked is None else _reported(hooked, jobs))), None)
+
+            job = job if hooked is None else hooked.stamp(job)
+            yield messages.PostToKey(self, job, message, id_until, connection, self.test_transactions), handle
+
+    def _post_eagerly(self, post: messages.PostToKey) -> Job[Any] | None:
+        """Run a job that has this one message."""
+        envelope, now = post.envelope, self.app.now() or machine_now()
+
+        def run() -> Job[Any]:
+            with self.eager_workflows.delivering(envelope, now):
+                return self._enqueue_eagerly([envelope.job])[0]
+
+        if envelope.id_key is None:
+            return run()
+        job = self._eager_keys.run_once(replace(envelope.job, task=NO_TASK, key=envelope.id_key, key_for=post.id_for), now, run)
+        return None if job.existed else job
 
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):

@@ -1,26 +1,35 @@
-"""Posts a message to a job, in the caller's transaction if there is one."""
+"""Posts a message to a job or to a key, in the caller's transaction if there is one."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from hashlib import sha256
 from typing import assert_never
 
 from msgspec.structs import replace
 
+from rota._utils.clock import Duration, to_duration
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
 from rota.app.signal_sender import MAX_PAYLOADS, DeferredSignal
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
 from rota.errors import NotSupported, PayloadTooLarge
-from rota.model.workflows import Message, Posted
-from rota.rules.messages import NO_MESSAGES, check_message_name, inbox_name, message_refused, posted_name
+from rota.model import NEVER, Inserted, NewJob
+from rota.model.jobs import Envelope
+from rota.model.workflows import Delivery, Message, Posted
+from rota.rules.messages import NO_MESSAGES, check_message_name, check_starts, inbox_name, message_refused, posted_name
 from rota.rules.options import check_name
+from rota.rules.steps import split_name
+from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
-from rota.stores.fallback import extended
+from rota.stores.fallback import check_options, extended
+from rota.stores.sql import envelopes
 from rota.stores.sql.messages import post_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions.enqueue import remember
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.stores.transactions.uncommitted import Observer, Uncommitted
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
 
@@ -29,17 +38,12 @@ class Post:
     """One message to one job. Both methods return whether it was added, which it is unless its id was posted before."""
 
     def __init__(self, client: ClientProtocol, job: str, name: str, value: object, id: str | None, connection: object) -> None:
-        if Together.of(client) is not None:
-            raise NotSupported("a message cannot be part of app.together(): post it after the block, or use app.within()")
         if client.app.eager:
             raise NotSupported(NO_MESSAGES)
         if not is_id(job):
             raise not_found(job)
         self._client = client
-        self._name = name = check_message_name(name)
-        text = encode_value(value, f"the value of the message {name!r}", client.max_payload)
-        posted = None if id is None else posted_name(name, check_name("message id", id))
-        self._message = Message(job, inbox_name(name), text, MAX_PAYLOADS * client.max_payload, posted)
+        self._message = _message(client, job, name, value, id)
         self._connection = connection
 
     def send(self) -> bool:
@@ -48,7 +52,7 @@ class Post:
         adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                return self._result(run_steps(store, adapter, self._steps(adapter.system)))
+                return _is_added(self._message, run_steps(store, adapter, self._steps(adapter.system)))
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -70,27 +74,109 @@ class Post:
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
             steps = self._steps(adapter.system)
-            return self._result(await arun_steps(store, adapter, steps))
+            return _is_added(self._message, await arun_steps(store, adapter, steps))
 
     def _send_to(self, job: str) -> bool:
         self._message = replace(self._message, job=job)
         return self._send_alone()
 
     def _send_alone(self) -> bool:
-        return self._result(extended(self._client.app.store).post(self._message, self._client.app.now()))
+        return _is_added(self._message, extended(self._client.app.store).post(self._message, self._client.app.now()))
 
     def _steps(self, system: str) -> Steps[Posted]:
         """On Postgres, a lock on the job would keep its worker from writing until the caller commits."""
         return post_steps(self._message, self._client.app.now(), may_lock=system == "sqlite")
 
-    def _result(self, posted: Posted) -> bool:
-        match posted:
-            case Posted.ADDED | Posted.DUPLICATE:
-                return posted is Posted.ADDED
-            case Posted.FULL:
-                raise PayloadTooLarge(
-                    f"job {self._message.job} cannot take the message {self._name!r}: its unread messages of that name would "
-                    f"exceed {self._message.max_size:,} bytes; post it when the job has read more, or raise max_payload"
-                )
-            case _:
-                assert_never(posted)
+
+class PostToKey:
+    """One message to the job that has a key. Both methods return that job, or `None` if the message's id was posted before."""
+
+    def __init__(
+        self,
+        client: ClientProtocol,
+        job: NewJob,
+        message: tuple[str, object, str | None],
+        id_until: Duration,
+        connection: object,
+        observer: Observer | None,
+    ) -> None:
+        """`message` is its name, value and id."""
+        check_starts(job)
+        self._client, self._connection, self._observer = client, connection, observer
+        self._message = own = _message(client, job.id, *message)
+        self.id_for = NEVER if id_until == "forever" else to_duration(id_until, "id_until")
+        id_key = own.posted and "message " + sha256(f"{job.task}\0{job.key}\0{own.posted}".encode()).hexdigest()
+        self.envelope = Envelope(job, own.inbox, own.value, own.posted, id_key)
+
+    def send(self) -> Inserted | None:
+        if self._connection is None:
+            return self._send_alone()
+        adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
+        self._check(store)
+        try:
+            with connection_lock(adapter.native):
+                delivery = run_steps(store, adapter, self._steps(adapter.system))
+                return self._joined(delivery, store, adapter.follow(in_test=self._observer is not None))
+        except (WrongDatabase, NotSupported):
+            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            if after_commit is None:
+                raise
+        # A Django transaction in another database. As for an enqueue, the result cannot show whether the key is taken.
+        after_commit(DeferredSignal(lambda _: self._send_alone() is not None, self._message.job, adapter))
+        return Inserted(self._message.job)
+
+    async def asend(self) -> Inserted | None:
+        client = self._client
+        if self._connection is None:
+            return await client.in_thread(self._send_alone, may_wait=True)
+        adapter = async_adapter(self._connection, "post")
+        store = await client.in_thread(client.app.lazy_store.open_for_transaction)
+        self._check(store)
+        async with aconnection_lock(adapter.native):
+            delivery = await arun_steps(store, adapter, self._steps(adapter.system))
+            return self._joined(delivery, store, await adapter.afollow(in_test=self._observer is not None))
+
+    def _check(self, store: Store) -> None:
+        extended(store, needs="post_to_key")
+        check_options(store, self.envelope.job)
+
+    def _send_alone(self) -> Inserted | None:
+        self._check(store := self._client.app.store)
+        return self._result(
+            extended(store).post_to_key(self.envelope, self._message.max_size, self.id_for, self._client.app.now())
+        )
+
+    def _steps(self, system: str) -> Steps[Delivery]:
+        now = self._client.app.now()
+        return envelopes.post_steps(self.envelope, self._message.max_size, self.id_for, now, may_lock=system == "sqlite")
+
+    def _joined(self, delivery: Delivery, store: Store, transaction: Uncommitted | None) -> Inserted | None:
+        if (inserted := self._result(delivery)) is not None:
+            remember(transaction, store, self.envelope.job, [self.envelope.job], [inserted], self._observer)
+        return inserted
+
+    def _result(self, delivery: Delivery) -> Inserted | None:
+        message = replace(self._message, job=delivery.job or "")
+        return Inserted(message.job, message.job != self._message.job) if _is_added(message, delivery.posted) else None
+
+
+def _message(client: ClientProtocol, job: str, name: str, value: object, id: str | None) -> Message:
+    if Together.of(client) is not None:
+        raise NotSupported("a message cannot be part of app.together(): post it after the block, or use app.within()")
+    name = check_message_name(name)
+    text = encode_value(value, f"the value of the message {name!r}", client.max_payload)
+    posted = None if id is None else posted_name(name, check_name("message id", id))
+    return Message(job, inbox_name(name), text, MAX_PAYLOADS * client.max_payload, posted)
+
+
+def _is_added(message: Message, posted: Posted) -> bool:
+    match posted:
+        case Posted.ADDED | Posted.DUPLICATE:
+            return posted is Posted.ADDED
+        case Posted.FULL:
+            raise PayloadTooLarge(
+                f"job {message.job} cannot take the message {split_name(message.inbox)[0]!r}: its unread messages of that name "
+                f"would exceed {message.max_size:,} bytes; post it when the job has read more, or raise max_payload"
+            )
+        case _:
+            assert_never(posted)

@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.errors import JobNotFound, NotSupported
 from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
+from rota.model.jobs import Envelope
 from rota.model.workflows import Appended
+from rota.rules.steps import INBOX, split_name
 from rota.stores.base.gates import Gate
 
 _MAX_OUTCOMES = 100_000
@@ -26,6 +28,7 @@ class EagerWorkflows:
         self._outcomes: OrderedDict[str, JobRow] = OrderedDict()
         self._links: dict[str, list[Link]] = {}
         self._running: set[str] = set()
+        self._posted: dict[str, list[Link]] = {}
 
     def check_parents(self, jobs: Sequence[NewJob]) -> None:
         """Raise `JobNotFound` unless each parent has finished, or comes earlier among these jobs."""
@@ -37,10 +40,21 @@ class EagerWorkflows:
             earlier.add(job.id)
 
     @contextmanager
+    def delivering(self, envelope: Envelope, now: Micros) -> Iterator[None]:
+        """Give its message to the envelope's job, which runs in the block."""
+        id = envelope.job.id
+        self._posted[id] = [Link(id, envelope.inbox, 1, outcome=State.SUCCEEDED, result=envelope.value, arrival=now)]
+        try:
+            yield
+        finally:
+            del self._posted[id]
+
+    @contextmanager
     def running(self, job: NewJob) -> Iterator[str | None]:
         """Let a job save steps during the block. Yield the reason to cancel it, if a parent that it needs did not succeed."""
         links = [self._link(job.id, AFTER, n, each.parent, each.strict, each.output) for n, each in enumerate(job.after, 1)]
         failed = next((link for link in links if link.strict and link.outcome is not State.SUCCEEDED), None)
+        links += self._posted.get(job.id, ())
         self._links[job.id] = links
         self._running.add(job.id)
         try:
@@ -131,6 +145,14 @@ class EagerWorkflows:
         if job in self._running:
             self._links[job] += links
         return job in self._running
+
+    def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+        links = self._links[job]
+        links[:] = [replace(link, name=wait) if link.name == inbox else link for link in links]
+        return Appended.SAVED
+
+    def unread_messages(self, job: str, limit: int) -> list[Link]:
+        return [link for link in self._links.get(job, ()) if split_name(link.name)[1] == INBOX][:limit]
 
     def last_items(self, job: str) -> list[Link]:
         """An eager job runs only once."""

@@ -46,7 +46,7 @@ _MAX_SHARED_BODY = 4_096
 """The size of the largest body that is handled together with others, which wait for it."""
 _RESERVED = ("*", "$outputs", CELERY_ENVELOPE)
 """The members of a payload that are not arguments."""
-_Task = Task[..., Any, Any]
+AnyTask = Task[..., Any, Any]
 _Moment = Annotated[datetime, Meta(tz=True)]
 
 
@@ -79,7 +79,8 @@ class Call(Struct, forbid_unknown_fields=True):
     options: CallOptions = msgspec.field(default_factory=CallOptions)
 
 
-async def post(context: Context) -> Response:
+def requested_task(context: Context) -> AnyTask:
+    """Return the task of the path, for a request that may enqueue it and has a JSON body."""
     name = context.request.path_params["name"]
     context.require("enqueue", name)
     if (task := context.app.tasks.get(name)) is None:
@@ -87,7 +88,11 @@ async def post(context: Context) -> Response:
     kind = context.request.headers.get("content-type", "").partition(";")[0].strip().lower()
     if kind != "application/json":
         raise HttpError(415, "send the body as JSON, with the header Content-Type: application/json")
-    body = await context.body()
+    return task
+
+
+async def post(context: Context) -> Response:
+    task, body = requested_task(context), await context.body()
     client, in_thread = task.client, context.app._client.in_thread
     # All else runs in threads: besides the store, validators, hooks and the functions that compute keys may block.
     is_alone = client.hooks.has_enqueue or context.app.eager or client.defers_jobs() or not _takes_plain_json(task)
@@ -114,7 +119,7 @@ class _Post:
     """A request on its way through the steps below. Each step takes many, so that they can share its reads and writes."""
 
     context: Context
-    task: _Task
+    task: AnyTask
     body: bytes
     calls: list[Raw] = field(default_factory=list)
     many: bool = False
@@ -150,7 +155,7 @@ def _prepare(app: Rota, posts: list[_Post]) -> None:
     """Give each request its new jobs, or the stored ones if it is a repeat."""
 
     def parse(each: _Post) -> None:
-        each.calls, each.many = _split(each.body)
+        each.calls, each.many = split_calls(each.body)
         if (header := each.context.request.headers.get(HEADER)) is not None:
             each.once = IdempotentRequest(app, each.context.grant.user, each.task.name, header, each.body, len(each.calls))
 
@@ -202,7 +207,7 @@ def _for_each(posts: list[_Post], step: Callable[[_Post], None]) -> None:
             each.outcome = error
 
 
-def _takes_plain_json(task: _Task) -> bool:
+def _takes_plain_json(task: AnyTask) -> bool:
     """Return whether building a job runs none of the application's code. That is unknown before the task's first job."""
     derives = task.fair or task.batching or task._decorated or task.client.app.propagator
     return not derives and task.signature._schema is not None and _are_plain(task.signature)
@@ -213,18 +218,18 @@ def _are_plain(signature: Signature) -> bool:
     return signature._schema is not None and all(map(is_plain, signature._schema.types.values()))
 
 
-def _new_jobs(context: Context, task: _Task, calls: list[Raw], many: bool) -> list[NewJob]:
+def _new_jobs(context: Context, task: AnyTask, calls: list[Raw], many: bool) -> list[NewJob]:
     jobs = []
     for index, call in enumerate(calls):
         try:
-            jobs.append(_new_job(context, task, _read(call)))
+            jobs.append(new_job(context, task, _read(call)))
         except HttpError as error:
             error.members |= {"index": index} if many else {}
             raise
     return jobs
 
 
-def _insert(context: Context, task: _Task, jobs: list[NewJob], many: bool) -> list[Job[Any]]:
+def _insert(context: Context, task: AnyTask, jobs: list[NewJob], many: bool) -> list[Job[Any]]:
     with context.app.together() if many else nullcontext():
         return [task.client.enqueue([job])[0] for job in jobs]
 
@@ -248,7 +253,7 @@ def _unread(app: Rota, stored: Job[Any], job: NewJob | None) -> JobRow | str:
     return row_of_new(job, app.now() or machine_now(), id=stored.id)
 
 
-def _split(body: bytes) -> tuple[list[Raw], bool]:
+def split_calls(body: bytes) -> tuple[list[Raw], bool]:
     """Return the JSON of each call, and whether the body is a list."""
     try:
         check_typed(body.decode())
@@ -283,7 +288,7 @@ def _wrong_member(text: Raw, kind: type[Struct]) -> str | None:
     return None
 
 
-def _new_job(context: Context, task: _Task, call: Call) -> NewJob:
+def new_job(context: Context, task: AnyTask, call: Call) -> NewJob:
     _check_names(call.kwargs)
     call.args, call.kwargs = with_fixed_arguments(context.grant, task, call.args, call.kwargs)
     bound = _with_options(context, task, call.options)
@@ -302,7 +307,7 @@ def _check_names(kwargs: dict[str, Any]) -> None:
         raise _invalid(f"the argument name {reserved!r} is reserved", reserved)
 
 
-def _wrong_argument(task: _Task, call: Call) -> str | None:
+def _wrong_argument(task: AnyTask, call: Call) -> str | None:
     """Return the name of the first argument that is unknown, repeated, missing or of the wrong type."""
     signature = signature_of(task.signature._function, task.name)
     try:
@@ -326,7 +331,7 @@ def _wrong_argument(task: _Task, call: Call) -> str | None:
     return None
 
 
-def _with_options(context: Context, task: _Task, options: CallOptions) -> BoundTask[..., Any]:
+def _with_options(context: Context, task: AnyTask, options: CallOptions) -> BoundTask[..., Any]:
     given = {name: value for name, value in asdict(options).items() if value is not None}
     if isinstance(options.expires, str):
         with suppress(msgspec.ValidationError):  # then it is a duration
@@ -346,13 +351,13 @@ def _with_options(context: Context, task: _Task, options: CallOptions) -> BoundT
     return bound
 
 
-def _is_lasting(task: _Task, key: str | None) -> bool:
+def _is_lasting(task: AnyTask, key: str | None) -> bool:
     if key is None or task.client.app.eager or not implements(store := task.client.app.lazy_store.open(), "find_keys"):
         return False
     return bool(extended(store).find_keys([(task.name, key)]))
 
 
-def _wrong_option(task: _Task, given: dict[str, Any]) -> str:
+def _wrong_option(task: AnyTask, given: dict[str, Any]) -> str:
     """Return the first option that is refused together with those before it, which include all that it can require."""
     names = list(given)
     for count, name in enumerate(names, 1):

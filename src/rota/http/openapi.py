@@ -38,6 +38,9 @@ def _document(context: Context) -> dict[str, Any]:
             job = component(f"{name}_enqueued", record(**fields, existed=BOOLEAN), components)
             ids.add(id := free_name(f"enqueue_{name}", ids))
             paths[f"/v1/tasks/{quote(name, safe='')}/jobs"] = {"post": operations.enqueue(id, name, call, job)}
+            if grant.allows("signal", name) and task.batching is None:
+                ids.add(id := free_name(f"post_to_{name}", ids))
+                paths[f"/v1/tasks/{quote(name, safe='')}/messages"] = {"post": operations.post_to_key(id, name, call)}
     for method, path, action, operation in operations.OPERATIONS:
         if grant.allows(action) and (action != "monitor" or grant.covers_all_jobs):
             paths.setdefault(path, {})[method] = operation

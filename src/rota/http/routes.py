@@ -6,13 +6,14 @@ from collections.abc import Awaitable, Callable
 
 from starlette.responses import Response
 
-from rota.http import enqueue, follow, manage, openapi, signal_routes
+from rota.http import enqueue, follow, key_messages, manage, openapi, signal_routes
 from rota.http.context import Context
 
 View = Callable[[Context], Awaitable[Response]]
 
 ROUTES: list[tuple[str, str, View]] = [
     ("POST", "/v1/tasks/{name:path}/jobs", enqueue.post),
+    ("POST", "/v1/tasks/{name:path}/messages", key_messages.post),
     ("GET", "/v1/jobs/{id}", follow.get),
     ("GET", "/v1/jobs/{id}/events", follow.events),
     ("GET", "/v1/jobs", manage.jobs),

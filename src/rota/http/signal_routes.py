@@ -42,7 +42,7 @@ def _post(context: Context, id: str, name: str, message_id: str | None, body: by
     text, value = _read(_content_type(context), body)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
-    _refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
+    refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
     if added := context.app.get(id).post(name, value, message_id):
         context.audit("post", f"posted a message {name!r} to job {id}", [id])
     return respond({"id": id, "name": name, "added": added})
@@ -50,7 +50,7 @@ def _post(context: Context, id: str, name: str, message_id: str | None, body: by
 
 def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Response:
     app, (text, value) = context.app, _read(kind, body)
-    _refuse_mismatch(check := check_signal(app.store, id, name, text))
+    refuse_mismatch(check := check_signal(app.store, id, name, text))
     try:
         sent = app.signal(id, name, value)
     except MoveRefused:
@@ -75,7 +75,7 @@ def _read(kind: str, body: bytes) -> tuple[str, object]:
         raise HttpError(400, str(error)) from None
 
 
-def _refuse_mismatch(check: SignalCheck) -> None:
+def refuse_mismatch(check: SignalCheck) -> None:
     if check.mismatch:
         raise HttpError(422, f"{check.mismatch}. The job expects {check.expected}", parameter="body")
 

@@ -8,7 +8,8 @@ A message that is posted to a key has an envelope until it is read. When its job
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from rota.errors import ConfigError, JobNotFound, MoveRefused
 from rota.model import NewJob, State
@@ -17,9 +18,11 @@ from rota.rules.steps import ENVELOPE, INBOX, POSTED, split_name, stored_name
 
 MESSAGE = "message"
 """The field that the saved value of a wait has if it is for a message."""
+ID_PREFIX = stored_name("", POSTED).removesuffix("0")
+"""Begins the stored names of the links that record the ids of messages."""
 MESSAGE_SIZE = 100
 """The bytes that an unread message counts besides its value."""
-NO_MESSAGES = "eager mode runs a job when it is enqueued, so no message can reach it: use rota.testing.fresh_store(app)"
+NO_MESSAGES = "eager mode runs a job when it is enqueued, so no later message can reach it: use rota.testing.fresh_store(app)"
 ID_UNTIL = "7d"
 """How long the id of a message that is posted to a key lasts by default."""
 MAX_COUNTED = 100
@@ -41,12 +44,19 @@ def inbox_name(name: str) -> str:
 
 def posted_name(name: str, id: str) -> str:
     """Return the stored name of the link that records a message's id."""
-    return f"{stored_name('', POSTED).removesuffix('0')}{name}\x1e{id}"
+    return f"{ID_PREFIX}{name}\x1e{id}"
 
 
 def envelope_name(inbox: str) -> str:
     """Return the stored name of the envelopes of an inbox's messages."""
     return stored_name(split_name(inbox)[0], ENVELOPE)
+
+
+def call_of(args: Sequence[Any], kwargs: Mapping[str, Any] | None) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    """Return the arguments that `post` was given for its job."""
+    if not isinstance(args, tuple | list) or not isinstance(kwargs, Mapping | None):
+        raise ConfigError("post takes the job's arguments as a tuple and a dict: write args=(user,) or kwargs={'user': user}")
+    return tuple(args), dict(kwargs or {})
 
 
 def check_starts(job: NewJob) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Sequence
 from typing import Any, Protocol, TypeVar
 
-from rota._utils.clock import Micros
+from rota._utils.clock import Duration, Micros
 from rota.codec import Signature
 from rota.model import Changed, Completion, JobRow, Link, NewJob, State, Transition
 from rota.rules.options import Options
@@ -60,6 +60,12 @@ class Enqueuer(Protocol):
     async def aenqueue_many(
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]: ...
+    def post_to_key(
+        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+    ) -> Job[Any] | None: ...
+    async def apost_to_key(
+        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+    ) -> Job[Any] | None: ...
     def schedule(
         self, when: str | Timing, job: NewJob, *, repeated: bool = False, job_for: Callable[[Any], NewJob] | None = None
     ) -> None: ...

@@ -303,7 +303,7 @@ class Job(Generic[R_co]):
 
     def steps(self) -> list[Step]:
         """Return the job's saved steps, oldest first. Raises `JobNotFound`."""
-        return read_steps(self._client.link_store(), self.refresh().id)
+        return read_steps(self._client.link_store(), self.id, has_ended=self.refresh().row.state.final)
 
     async def asteps(self) -> list[Step]:
         return await self._client.in_thread(self.steps)

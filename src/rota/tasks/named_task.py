@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
 from functools import reduce
 from typing import Any
 
@@ -13,6 +14,7 @@ from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
+from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
 from rota.rules.schedules import timing_of
 from rota.tasks.calls import by_name, job_with_outputs
@@ -64,6 +66,34 @@ class NamedTask(Configurable["NamedTask"]):
         options = await self._aoptions()
         jobs = await self._client.aenqueue_many(self._new_jobs(calls, options), self._connection, (self.name, options))
         return of_task(self.name, jobs)
+
+    def post(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Job[Any] | None:
+        """Add a message for the job that has the `key`, and enqueue that job if there is none; see `BoundTask.post`."""
+        job = self._new_job(*call_of(args, kwargs), self._options())
+        return self._client.post_to_key(job, (name, value, id), id_until, self._connection)
+
+    async def apost(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Job[Any] | None:
+        options = await self._aoptions()
+        job = await self._client.in_thread(lambda: self._new_job(*call_of(args, kwargs), options))
+        return await self._client.apost_to_key(job, (name, value, id), id_until, self._connection)
 
     def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
         """Store a schedule; see `BoundTask.save_schedule`. This app or a worker must have declared the task."""

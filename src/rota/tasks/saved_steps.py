@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 import msgspec
 from msgspec import Struct
@@ -12,9 +12,9 @@ from rota._utils.clock import Micros, to_datetime
 from rota._utils.dataclass_view import like_dataclass
 from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State, Waiting
-from rota.rules.messages import message_name
+from rota.rules.messages import MAX_COUNTED, message_name, unread_warning
 from rota.rules.steps import AGAIN, ATTEMPT, ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
-from rota.stores.base import WorkflowStore
+from rota.stores.base import ExtendedStore, WorkflowStore
 from rota.stores.previews import whole_result
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ class Step(Struct, frozen=True):
 
     An `attempt` is a failed one of a step that has retries of its own.
 
-    A `warning` has no name. It records that a run departed from the saved steps, for example by skipping some.
+    A `warning` has no name. It records that a run skipped saved steps, say, or that the job left messages unread.
     """
     value: Any = None
     """The value of a `step`, `signal` or `message`. A type that needs its annotation, as a dataclass does, is JSON data."""
@@ -79,7 +79,7 @@ class SavedStep(Struct, frozen=True):
         return self.receives and self.value is None and self.error is None
 
 
-def read_steps(store: WorkflowStore, job: str) -> list[Step]:
+def read_steps(store: WorkflowStore, job: str, *, has_ended: bool = False) -> list[Step]:
     """Return a job's steps in the order in which they were saved."""
     steps = []
     for link in step_links(store, job):
@@ -88,7 +88,13 @@ def read_steps(store: WorkflowStore, job: str) -> list[Step]:
         value = None if saved.value is None else msgspec.json.decode(saved.value, type=kind)
         until = None if saved.until is None else to_datetime(saved.until)
         steps.append(Step(saved.name, saved.kind, value, saved.jobs, until, saved.error, saved.pending))
-    return steps
+    return steps + [Step("", "warning", error=each) for each in (unread_warnings(store, job) if has_ended else ())]
+
+
+def unread_warnings(store: WorkflowStore, job: str) -> list[str]:
+    """Return the warning for a finished job that has unread messages. It is not stored, as a message can race the job's end."""
+    unread = cast(ExtendedStore, store).unread_messages(job, MAX_COUNTED)
+    return [unread_warning(link.name for link in unread)] if unread else []
 
 
 def step_links(store: WorkflowStore, job: str) -> list[Link]:

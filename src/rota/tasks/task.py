@@ -36,6 +36,7 @@ from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.job_logs import LogMode
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
+from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
 from rota.rules.schedules import timing_of
@@ -256,6 +257,52 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         name, client = self._task.name, self._task.client
         return of_task(name, await client.aenqueue_many(self._new_jobs(calls), self._connection, (name, self._options)))
 
+    def post(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Job[R] | None:
+        """Add a message for the unfinished job that has this task's `key`, and return that job.
+
+        If there is none, the same write enqueues one with `args` and `kwargs`. If the job succeeds before it has read the
+        message, a new job gets it. A message whose `id` was posted to this key under this name adds nothing, and the result is
+        `None`. The key keeps an id for `id_until`, which is a duration or `"forever"`, whichever job has read the message.
+
+        Raises `ConfigError` without a `key`, or with `key_until`, `replace`, `after` or `sequence`.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task
+        ... def greet(user: str) -> None:
+        ...     print(user, "says", current_job().receive_next("line"))
+        >>> for id, line in [("a", "hello"), ("a", "hello"), ("b", "bye")]:
+        ...     job = greet.using(key="ada").post("line", line, id, args=("Ada",))
+        >>> _ = app.drain()
+        Ada says hello
+        Ada says bye
+        >>> app.close()
+        """
+        return self._task.client.post_to_key(self._started_job(args, kwargs), (name, value, id), id_until, self._connection)
+
+    async def apost(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Job[R] | None:
+        """Async version of `post`."""
+        job = self._started_job(args, kwargs)
+        return await self._task.client.apost_to_key(job, (name, value, id), id_until, self._connection)
+
     @overload
     def map(
         self,
@@ -427,6 +474,11 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
 
     def _map(self, iterables: Sequence[Any], **settings: Any) -> mapping.Map:
         return mapping.Map(self._task, self._options, self._connection, self._new_job, iterables, **settings)
+
+    def _started_job(self, args: Sequence[Any], kwargs: Mapping[str, Any] | None) -> NewJob:
+        if self._task.batching is not None:
+            raise ConfigError(f"{self._task.name} is a batch, which cannot receive messages: enqueue an item instead")
+        return self._new_job(*call_of(args, kwargs))
 
     def _new_jobs(self, calls: Calls) -> Iterator[NewJob]:
         rows = cache(lambda: row_calls.RowCalls(self._task.name, self._task.signature, self._new_job))

@@ -13,6 +13,7 @@ Each module owns one part of the state:
 - `waits` and `gathers`: sleeps, signals, messages and gathered jobs.
 - `continuation`: the messages that the run has got, and what the job keeps when it continues as new.
 - `enclosing`: the per-job resources and contexts around steps, whose rollback would undo their writes.
+- `leftovers`: the warnings for steps and messages that the task leaves open.
 - `values` and `streams`: the value of a new step, and emitted items.
 
 `runner.Steps` combines them. `rehearsal.RehearsedSteps` replays with them, but calls no step and writes nothing.

@@ -73,6 +73,10 @@ class Branches:
             self._run.activity.note_caller(call.flow)
             self._moved()
 
+    def in_progress(self) -> list[Call]:
+        with self._run.lock:
+            return list(self._calls)
+
     def leave(self, call: Call) -> None:
         with self._run.lock:
             call.is_over = True

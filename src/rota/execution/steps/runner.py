@@ -28,6 +28,7 @@ from rota.execution.steps.enclosing import Enclosing, StepResources
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
+from rota.execution.steps.leftovers import log_unread, warn_of_open_steps
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
@@ -72,6 +73,7 @@ class Steps:
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
         self._loading: set[Call] = set()
         self._numbers: Counter[str] = Counter()
+        self._has_waited = self._has_returned = False
 
     def _new_journal(self, run: Run) -> Journal:
         return Journal(run, self.streams.flush)
@@ -268,6 +270,7 @@ class Steps:
                 await self._branches.end(call, has_failed=error is not None)
             if not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
                 if error is None and run.halt is None:
+                    await self._check_leftovers(call)
                     await self._check_return(call)
                     if self._continuations.args is not None:
                         streams = await run.io(call, self.streams.continuation)
@@ -308,6 +311,14 @@ class Steps:
             in_doubt = False
         if run.stopped is None:
             run.attempt.build_on(run.read_set.links(), in_doubt)
+
+    async def _check_leftovers(self, call: Call) -> None:
+        run, self._has_returned = self._run, True
+        warn_of_open_steps(self._journal, self._branches.in_progress())
+        if not call.blocking and self._journal.is_loaded:
+            await sleep(0)  # a branch that was only just created comes to its step, which is refused with a warning
+        if self._continuations.args is None and (self._has_waited or run.job.key is not None):
+            await run.io(call, partial(log_unread, run))
 
     async def _check_return(self, call: Call) -> None:
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
@@ -497,7 +508,10 @@ class Steps:
                 run.fail_for_repeat(name)
             self._used.add(name)
             self._branches.enter(call)
+            self._has_waited |= waits
         try:
+            if self._has_returned or (run.attempt.ended is not None and not run.has_ended and run.attempt.stop is None):
+                warn_of_open_steps(self._journal, [call])
             yield call
         except BaseException as error:
             self._used.discard(name)
@@ -562,6 +576,8 @@ class Steps:
         """Raise unless a step's function may be called. A job that will not run again may still clean up."""
         if (halt := self.halt) is not None:
             self._branches.refuse(call, halt)
+        if self._has_returned and call.outer is None:
+            raise Halt(f"job {self._run.job.id} has returned, so the step {call.step!r} cannot begin")
         if not (self._run.attempt.stops_for_good and any(map(is_cancellation, causes(sys.exception())))):
             self._run.check_not_stopped()
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from datetime import datetime
-from typing import Any
+from typing import Any, cast
 
 import msgspec
 
@@ -24,7 +24,7 @@ from rota.rules.messages import MESSAGE, inbox_name
 from rota.rules.replay import ended
 from rota.rules.steps import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
 from rota.rules.times import time_or_duration
-from rota.stores.base import WorkflowStore
+from rota.stores.base import ExtendedStore, WorkflowStore
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended
@@ -68,7 +68,7 @@ class Waits:
         noun = "signal" if message is None else "message"
         what = f"the {noun} {name!r}"
         decode, deadline, store = self._decoder(what, kind), self.deadline(timeout), run.signal_store()
-        if run.client.app.eager and deadline == NEVER:
+        if run.client.app.eager and deadline == NEVER and not (message is not None and self._has_message(store, message)):
             raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
         if call.tries and stored not in self._journal.saved:
             self._check_may_wait_again(call, deadline)
@@ -154,7 +154,7 @@ class Waits:
         run.check_not_stopped()
         if run.has_ended:
             raise Suspend(0, "has ended", parked=True)
-        store = extended(run.client.app.store)
+        store = cast(ExtendedStore, run.client.signal_store())
         if not run.read_set.write(None, lambda _, known: store.take_message(*run.claim, known, inbox, stored)):
             run.lose()
 

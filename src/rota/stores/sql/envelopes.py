@@ -1,7 +1,7 @@
 """Posts messages to a key in a SQL database, and hands those that a job has left unread to the key's next job.
 
 The write that ends a job marks its envelopes as abandoned. The next `promote` or post to that key delivers them. Neither a
-sender nor a worker then waits for the other's transaction, and an envelope that is committed after its job has ended is no loss.
+sender nor a worker then waits for the other's transaction, and an envelope may be committed after its job has ended.
 """
 
 from __future__ import annotations
@@ -119,7 +119,7 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
 
 
 def _move_steps(group: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
-    """Deliver those of a key's envelopes that move, and return its holder. Of two transactions, the first to delete one does."""
+    """Deliver those of a key's envelopes that move, and return its holder. Deleting an envelope claims it."""
     for each in group:
         if each.moves and (yield "delete_message", each.address):
             yield "delete_message", each.address | {"name": each.envelope.inbox}

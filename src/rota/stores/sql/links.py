@@ -18,7 +18,8 @@ from rota.model import Dependency, Inserted, NewJob, State
 from rota.model.lasting_keys import NO_TASK
 from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
-from rota.rules.steps import GATHER, POSTED, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
+from rota.rules.messages import ID_PREFIX
+from rota.rules.steps import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches import NewItems
@@ -171,7 +172,7 @@ def retry_finished(
 @contextmanager
 def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
     """Delete the ids of the messages that these jobs lose in the block, so that their senders can post them again."""
-    params = {"ids": ids, "name": stored_name("", POSTED).removesuffix("0")}
+    params = {"ids": ids, "name": ID_PREFIX}
     before = run("message_arrivals", params)
     yield
     if any(value is not None for *_, value in before):

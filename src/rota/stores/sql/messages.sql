@@ -108,6 +108,12 @@ where job = :job_id and {continues}
 -- Store one of that job's signals under another name.
 update rota_links set name = :wait_name where job = :job_id and name = :name and n = 1 and {continues}
 
+-- name: continue_ids
+-- Detach the ids, whose names begin with `:name`, of the messages that this job no longer has. An arrival may be used again.
+update rota_links set arrival = null
+where job = :job_id and name like :name || '%' and arrival is not null and {continues}
+  and arrival not in (select arrival from rota_links where job = :job_id and name not like :name || '%' and arrival is not null)
+
 -- name: continue_stream
 -- Delete the items of one of that job's streams that come before item `:until`.
 delete from rota_links where job = :job_id and name = :name and n < :until and {continues}

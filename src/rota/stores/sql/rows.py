@@ -35,6 +35,7 @@ from rota.model import (
 )
 from rota.model.queries import FailedJob
 from rota.model.workflows import Continuation
+from rota.rules.messages import ID_PREFIX
 from rota.rules.steps import CONTINUED, stored_name
 from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
@@ -238,6 +239,7 @@ def _continuation_calls(worker: str, job: str, claim: int, continuation: Continu
         ("continue_attempts", own),
         ("continue_steps", own | names),
         *(("continue_signal", own | {"name": old, "wait_name": new}) for old, new in continuation.signals if old != new),
+        ("continue_ids", own | {"name": ID_PREFIX}),
     ]
     for name, last in continuation.streams:
         calls += [(query, own | {"name": name, "until": last}) for query in ("continue_stream", "continue_last_item")]

@@ -281,7 +281,9 @@ select n from rota_links where job = :job_id and name = :name and stage = 'count
 
 -- name: unfinished_children
 -- The unfinished jobs that the steps of these jobs enqueued, each after the job and the step that did.
-select job, name, parent from rota_links where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned')
+select job, name, parent
+from rota_links
+where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned') and cast(parent as text) is not null
 
 -- name: ended_follower_links
 -- The links to these parents that have an outcome and whose jobs are waiting. Each is followed by the name of its job's last

@@ -71,7 +71,7 @@ def insert_through(
     """Like `insert`, without the fallback for another database. `first` is the first of the jobs, which share its options."""
     with connection_lock(adapter.native):
         inserted = run_steps(store, adapter, insert_steps(jobs, now()))
-        _remember(adapter.follow(in_test=observer is not None), store, first, jobs, inserted, observer)
+        remember(adapter.follow(in_test=observer is not None), store, first, jobs, inserted, observer)
         return inserted
 
 
@@ -124,11 +124,11 @@ async def ainsert(
         check_options(opened, first)
     async with aconnection_lock(adapter.native):
         inserted = await arun_steps(opened, adapter, insert_steps(jobs, now()))
-        _remember(await adapter.afollow(in_test=observer is not None), opened, first, jobs, inserted, observer)
+        remember(await adapter.afollow(in_test=observer is not None), opened, first, jobs, inserted, observer)
         return inserted
 
 
-def _remember(
+def remember(
     transaction: Uncommitted | None,
     store: Store,
     first: NewJob | None,

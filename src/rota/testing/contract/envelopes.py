@@ -231,3 +231,10 @@ class Envelopes:
             kept = ((wait(2), wait(2)),) if retry == "keeping signals" else ()
             store.retry_from(id, Restart(job.claim, (wait(2),), signals=kept), NOW)
         assert (state(store, id), "".join(filter(add, "123"))) == (State.QUEUED, dropped)
+
+    def test_a_retry_keeps_the_ids_of_the_messages_from_before_a_continuation(self, store: Store) -> None:
+        store = having(store, "post_to_key")
+        finish(store, worker := join(store), job := started(store, worker), continued())
+        send(store, 2, "2")
+        store.retry_fresh([job.id], NOW)
+        assert [send(store, 0, id).posted for id in "12"] == [Posted.DUPLICATE, Posted.ADDED]

@@ -1,0 +1,42 @@
+"""Warns of the work that a task leaves open when it returns: steps that it has not awaited, and unread messages."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable
+from contextlib import suppress
+from typing import cast
+
+from rota.errors import RotaError
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Call, Run
+from rota.rules.messages import MAX_COUNTED, envelope_name, unread_warning
+from rota.stores.base import ExtendedStore
+
+log = logging.getLogger("rota")
+
+
+def warn_of_open_steps(journal: Journal, calls: Iterable[Call]) -> None:
+    """A wait has no work to lose, and a step that the task has cancelled, such as the loser of a race, is not forgotten."""
+    names = sorted(call.step for call in calls if call.outer is None and not call.waits and not _is_cancelled(call.flow))
+    for name in names:
+        journal.warn(
+            f"the task returned without waiting for the step {name!r}, so that may not finish and is not retried: await the "
+            "step, or cancel it"
+        )
+
+
+def log_unread(run: Run) -> None:
+    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key. It blocks."""
+    store, job = cast(ExtendedStore, run.client.link_store()), run.job
+    with suppress(RotaError):  # an outage must not repeat a task that has returned
+        unread = store.unread_messages(job.id, MAX_COUNTED)
+        names = {envelope_name(link.name) for link in unread} if job.key is not None else set()
+        keyed = {(name, each.n) for name in names for each in store.links(job.id, MAX_COUNTED, name)}
+        if inboxes := [link.name for link in unread if (envelope_name(link.name), link.n) not in keyed]:
+            advice = "To let the next job read such messages, post them with task.using(key=…).post(…)"
+            log.warning("job %s (%s): %s. %s", job.id, job.task, unread_warning(inboxes), advice)
+
+
+def _is_cancelled(flow: object) -> bool:
+    return bool(getattr(flow, "cancelling", int)())
