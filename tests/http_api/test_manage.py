@@ -94,6 +94,29 @@ def test_a_body_becomes_a_message_once_for_each_id(app):
     assert [client.post(f"{url}?id={id}", json=3).status_code for id in "bc"] == [200, 409]
 
 
+def test_a_message_starts_the_job_of_its_key(app):
+    @app.task(name="shop/cart", keep_result=True)
+    def cart(user: str) -> list[object]:
+        return [user, *(current_job().receive_next("item", int) for _ in "ab")]
+
+    client, url = client_of(app), "/v1/tasks/shop/cart/messages"
+    body = {"name": "item", "value": 1, "id": "a", "args": ["ada"], "options": {"key": "ada"}}
+    first = client.post(url, json=body)
+    app.drain()
+    wrong = [{"value": "one"}, {"args": [1]}, {"options": {}}, {"id_until": "soon"}, {"name": ""}, {"id": ""}, {"other": 1}]
+    assert [client.post(url, json=body | {"id": "b"} | each).status_code for each in wrong] == [422] * len(wrong)
+    assert [client_of(app, actions=[each]).post(url, json=body).status_code for each in ("enqueue", "signal")] == [403] * 2
+    id, replies = first.json()["id"], [first, *(client.post(url, json=body | {"id": id, "value": 2}) for id in "ab")]
+    assert [(each.status_code, *map(each.json().get, ("id", "added", "started"))) for each in replies] == [
+        (201, id, True, True),
+        (200, None, False, False),
+        (200, id, True, False),
+    ]
+    assert client_of(app, tasks=["shop/cart"]).post(url, json=body).json()["started"]  # a restricted grant has its own keys
+    app.drain()
+    assert (app.get(id).result(), audited(app)) == (["ada", 1, 2], [("ada", "HTTP API", "post")] * 3)
+
+
 def test_an_unavailable_store_is_a_503_that_hides_its_address(tmp_path):
     (tmp_path / "file").touch()
     with Rota(f"sqlite:///{tmp_path}/file/jobs.db") as app:

@@ -18,6 +18,8 @@ import pytest
 
 from rota import Every, Limit, MoveRefused, Retry, Rota, State, Step, StoreUnavailable, WaitTimeout, current_job
 from rota._utils.clock import machine_now, to_datetime
+from rota.model import NEVER
+from rota.model.jobs import Envelope
 from rota.model.workflows import Message
 from rota.rules.messages import inbox_name, posted_name
 from rota.worker import Worker
@@ -47,6 +49,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "lasting_keys": ("lasting", "lasting", "plain"),
     "conversations": ("talking", "plain", "plain", "plain", "plain"),
     "step_retries": ("saga", "plain", "plain", "plain", "plain"),
+    "sessions": ("session", "plain", "plain", "plain", "plain", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -104,6 +107,8 @@ class World(logging.Handler):
         """Like `workers`, with those that are stopping."""
         self._saved: set[tuple[str, str]] = set()
         """The job id and the name of each step that has returned."""
+        self._sent: dict[str, int] = {}
+        """By key, how many messages have been posted to it."""
         self._name = f"workload {workload}, seed {seed}"
 
     def check(self, scenario: Callable[[World], object]) -> None:
@@ -154,6 +159,8 @@ class World(logging.Handler):
         spec = replace(self._spec(number, kind), fatal=fatal)
         if spec.key_for is not None:
             return self._deliver(spec, seconds, fails)
+        if kind == "session":
+            return self._open_session({"number": number, "seconds": seconds, "fails": fails, "cost": 1})
         options = {
             "queue": queue or self.queues[number % len(self.queues)],
             "priority": priority or spec.priority,
@@ -180,6 +187,41 @@ class World(logging.Handler):
                 with suppress(StoreUnavailable):
                     link.post(Message(id, inbox_name("turn"), str(number), 10**6, posted_name("turn", str(number))))
                     number += 1
+
+    def _open_session(self, arguments: dict[str, Any]) -> str:
+        """Post numbered messages to a new key over a lossy link, each until a reply comes. Return the key."""
+        self._sent[key := f"session {len(self._sent)}"] = 0
+        link = Link(self.kernel, "sender", self.app.store, LEASE, lambda _link, _name, call, args: call(*args), self.counts)
+        link.weather = Weather(self.weather.latency, lost=0.2)
+
+        def send() -> None:
+            while (number := self._sent[key]) < MESSAGES:
+                self.kernel.sleep(self.random.choice((0, 0.01, 0.3, 1.0)))
+                job = self.app.tasks["session"].using(key=key)._new_job((), arguments)
+                envelope = Envelope(job, inbox_name("turn"), str(number), posted_name("turn", str(number)), f"{key} {number}")
+                with suppress(StoreUnavailable):
+                    link.post_to_key(envelope, 10**6, NEVER)
+                    self._sent[key] += 1
+
+        self.kernel.spawn(link.process, send)
+        return key
+
+    def _check_sessions(self) -> None:
+        """Check that each message was read once and in order, unless it is left with a job that was cancelled."""
+        until = self.kernel.now + PATIENCE
+        while (wrong := [key for key in self._sent if not self._is_delivered(key)]) and self.kernel.now < until:
+            self.kernel.sleep(0.5)
+        self.promises.require(not wrong, f"messages: {wrong} lost, repeated or reordered one")
+
+    def _is_delivered(self, key: str) -> bool:
+        numbers = []
+        for job in sorted(self.app.jobs(key=key), key=lambda job: job.id):
+            numbers += [step.value for step in job.steps() if step.kind == "message" and step.value is not None]
+            if job.status is State.CANCELLED:
+                numbers += [int(link.result) for link in self.app.store.unread_messages(job.id, MESSAGES)]
+            elif job.status is not State.SUCCEEDED:
+                return False
+        return numbers == list(range(MESSAGES))
 
     def _deliver(self, spec: Spec, seconds: float, fails: bool) -> str:
         """Enqueue with a lasting key over a lossy link. The producer repeats its insert, or dies and starts afresh."""
@@ -246,6 +288,7 @@ class World(logging.Handler):
     def settle(self) -> None:
         """End the faults, and wait until every job has ended or the patience has run out."""
         self.set_weather(Weather(self.weather.latency))
+        self._check_sessions()
         until, ids = self.kernel.now + PATIENCE, list(self.promises.specs)
         while self.kernel.now < until and (ids := [row.id for row in self.app.store.get(ids) if not row.state.final]):
             self.kernel.sleep(0.25)
@@ -287,7 +330,7 @@ class World(logging.Handler):
         job = current_job()
         run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
         with self.promises.in_slot(link, run, job.queue):
-            work = {"stepped": self._work_in_steps, "talking": self._talk, "saga": self._ship_or_refund}.get(
+            work = {"stepped": self._work_in_steps, "talking": self._talk, "session": self._serve, "saga": self._ship_or_refund}.get(
                 job.task, self._work_once
             )
             return work(link, run, seconds, fails)
@@ -400,6 +443,13 @@ class World(logging.Handler):
         self.promises.ended(run)
         run.returned = True
         return run.serial
+
+    def _serve(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        """Read up to two messages, and take a while to end."""
+        with suppress(WaitTimeout):
+            for _ in range(2):
+                current_job().receive_next("turn", int, timeout=0.2)
+        return self._work_once(link, run, seconds, fails)
 
     def _crash_if_fatal(self, link: Link, runs: list[Run]) -> None:
         """End the process and replace it, as a supervisor would."""

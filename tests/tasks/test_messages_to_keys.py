@@ -8,7 +8,7 @@ import pytest
 
 from rota import ConfigError, Rota, WaitTimeout, current_job
 from rota.testing import Clock, drain_through
-from tests.support.patience import PATIENCE
+from support.patience import PATIENCE
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def test_a_message_during_the_last_step_goes_to_a_new_job(app, caplog):
     drain_through(app, hours=5)
     assert read == [("first", 1), ("second", 2)]
     assert [(job.status, warnings(job)) for job in app.jobs()] == [("succeeded", [])] * 2
-    assert (logged(caplog), app.keys()) == ([], [])
+    assert (logged(caplog), app.lasting_keys()) == ([], [])
 
 
 @pytest.mark.parametrize(("id_until", "repeats"), [({}, False), ({"id_until": "1d"}, True), ({"id_until": "forever"}, False)])
@@ -168,3 +168,18 @@ def test_a_step_in_a_thread_that_is_not_joined_gets_a_warning(app):
     done.set()
     threads[0].join()
     assert ["without waiting for the step 'mail'" in each for each in warnings(job)] == [True]
+
+
+def test_a_message_that_the_loser_of_a_race_has_taken_gets_a_warning(app):
+    @app.task
+    async def cart() -> None:
+        job = current_job()
+        waits = [asyncio.create_task(job.areceive_next(name)) for name in ("checkout", "item")]
+        await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+        waits[1].cancel()
+
+    job = cart.using(key="ada").post("checkout")
+    cart.using(key="ada").post("item")
+    app.drain()
+    assert (job.refresh().status, len(app.jobs())) == ("succeeded", 1)
+    assert ["'item #1' took a message" in each for each in warnings(job)] == [True]

@@ -47,6 +47,11 @@ class Continuations:
         if not self._run.has_ended:
             self._unreceived.pop(step, None)
 
+    def unreturned(self) -> list[str]:
+        """Return the stored names of the waits that have begun, and have not returned."""
+        with self._run.lock:
+            return [wait for wait, _ in self._unreceived.values()]
+
     def ask(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> NoReturn:
         """Leave the task function. Raises `ArgumentsError` if the arguments do not fit the task."""
         run = self._run

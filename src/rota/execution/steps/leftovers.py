@@ -10,8 +10,10 @@ from typing import cast
 from rota.errors import RotaError
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
-from rota.rules.messages import MAX_COUNTED, envelope_name, unread_warning
+from rota.rules.messages import MAX_COUNTED, MESSAGE, envelope_name, unread_warning
+from rota.rules.steps import split_name
 from rota.stores.base import ExtendedStore
+from rota.tasks.saved_steps import read_signal
 
 log = logging.getLogger("rota")
 
@@ -26,8 +28,20 @@ def warn_of_open_steps(journal: Journal, calls: Iterable[Call]) -> None:
         )
 
 
+def warn_of_taken(run: Run, journal: Journal, waits: Iterable[str]) -> None:
+    """Warn of the messages that these waits have taken, although they never returned. It blocks."""
+    for wait in waits:
+        if wait in journal.saved and MESSAGE in journal.fields(wait, "until", "wait"):
+            with suppress(RotaError):
+                if (taken := read_signal(run.client.link_store(), run.job.id, wait)) is not None and taken.result is not None:
+                    journal.warn(
+                        f"the wait {split_name(wait)[0]!r} took a message, but the task returned without getting it: to wait for "
+                        "several things, use wait_any, which takes nothing"
+                    )
+
+
 def log_unread(run: Run) -> None:
-    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key. It blocks."""
+    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key."""
     store, job = cast(ExtendedStore, run.client.link_store()), run.job
     with suppress(RotaError):  # an outage must not repeat a task that has returned
         unread = store.unread_messages(job.id, MAX_COUNTED)

@@ -28,7 +28,7 @@ from rota.execution.steps.enclosing import Enclosing, StepResources
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.leftovers import log_unread, warn_of_open_steps
+from rota.execution.steps.leftovers import log_unread, warn_of_open_steps, warn_of_taken
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
@@ -319,6 +319,8 @@ class Steps:
             await sleep(0)  # a branch that was only just created comes to its step, which is refused with a warning
         if self._continuations.args is None and (self._has_waited or run.job.key is not None):
             await run.io(call, partial(log_unread, run))
+            if waits := self._continuations.unreturned():
+                await run.io(call, partial(warn_of_taken, run, self._journal, waits))
 
     async def _check_return(self, call: Call) -> None:
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
@@ -510,7 +512,7 @@ class Steps:
             self._branches.enter(call)
             self._has_waited |= waits
         try:
-            if self._has_returned or (run.attempt.ended is not None and not run.has_ended and run.attempt.stop is None):
+            if self._has_returned or (run.attempt.ended is not None and not run.has_ended and not run.attempt.interrupted):
                 warn_of_open_steps(self._journal, [call])
             yield call
         except BaseException as error:

@@ -597,7 +597,8 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
 
         If a job succeeds, or its run ends it and it is not kept, its unread messages of this kind are posted to the key again,
         in order and ahead of later ones. That may take a `promote`. The message that started the job is not, and neither are
-        those of any other job that ends. These stay with their job, which a `promote` logs, and lose their ids when it is deleted.
+        those of any other job that ends. These stay with their job, and lose their ids when that is deleted. A `promote` logs
+        both.
         """
         ...
 

@@ -33,7 +33,7 @@ from rota.testing.contract.helpers import (
 )
 from rota.testing.contract.messages import INBOX, continued, post, take, unread, wait
 from rota.testing.contract.races import concurrently
-from rota.testing.contract.transfer import OUTGOING
+from rota.testing.contract.transfer_lock import OUTGOING
 from rota.testing.contract.workflow_helpers import settle
 from rota.testing.contract.workflow_transfer import reload
 
@@ -81,10 +81,8 @@ class Envelopes:
     @pytest.mark.parametrize("ending", ["succeeded", "not kept", "failed and not kept"])
     def test_unread_messages_go_to_a_job_with_the_options_of_the_first(self, store: Store, ending: str) -> None:
         store = having(store, "post_to_key")
-        job, options = (
-            started(store, worker := join(store)),
-            {"priority": 3, "fair": "é", "context": '{"a":1}', "max_attempts": 2},
-        )
+        job = started(store, worker := join(store))
+        options: dict[str, Any] = {"priority": 3, "fair": "é", "context": '{"a":1}', "max_attempts": 2}
         send(store, 2, "2", inbox=inbox_name("z"), **options)
         send(store, 3, "3")
         post(store, job.id, 4)
