@@ -100,12 +100,14 @@ def test_a_message_starts_the_job_of_its_key(app):
         return [user, *(current_job().receive_next("item", int) for _ in "ab")]
 
     client, url = client_of(app), "/v1/tasks/shop/cart/messages"
-    body = {"name": "item", "value": 1, "id": "a", "args": ["ada"], "options": {"key": "ada"}}
+    body = {"name": "item", "value": 1, "id": "a", "job": {"args": ["ada"], "options": {"key": "ada"}}}
     first = client.post(url, json=body)
     app.drain()
-    wrong = [{"value": "one"}, {"args": [1]}, {"options": {}}, {"id_until": "soon"}, {"name": ""}, {"id": ""}, {"other": 1}]
+    wrong = [{"value": "one"}, {"id_until": "soon"}, {"name": ""}, {"id": ""}, {"other": 1}]
+    wrong += [{"job": body["job"] | each} for each in ({"args": [1]}, {"options": {}})]
     assert [client.post(url, json=body | {"id": "b"} | each).status_code for each in wrong] == [422] * len(wrong)
-    assert [client_of(app, actions=[each]).post(url, json=body).status_code for each in ("enqueue", "signal")] == [403] * 2
+    grants = [{"actions": ["enqueue"]}, {"actions": ["signal"]}, {"own": True, "shared": ["key"]}]
+    assert [client_of(app, **each).post(url, json=body).status_code for each in grants] == [403] * 3
     id, replies = first.json()["id"], [first, *(client.post(url, json=body | {"id": id, "value": 2}) for id in "ab")]
     assert [(each.status_code, *map(each.json().get, ("id", "added", "started"))) for each in replies] == [
         (201, id, True, True),

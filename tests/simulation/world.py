@@ -330,9 +330,12 @@ class World(logging.Handler):
         job = current_job()
         run = self.promises.started(link, job.id, job.attempt + job.excused, job.worker)
         with self.promises.in_slot(link, run, job.queue):
-            work = {"stepped": self._work_in_steps, "talking": self._talk, "session": self._serve, "saga": self._ship_or_refund}.get(
-                job.task, self._work_once
-            )
+            work = {
+                "stepped": self._work_in_steps,
+                "talking": self._talk,
+                "session": self._serve,
+                "saga": self._ship_or_refund,
+            }.get(job.task, self._work_once)
             return work(link, run, seconds, fails)
 
     def _work_once(self, link: Link, run: Run, seconds: float, fails: bool) -> int:

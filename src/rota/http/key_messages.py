@@ -20,10 +20,11 @@ from rota.rules.messages import ID_UNTIL, check_starts
 from rota.rules.options import check_name
 
 
-class MessageCall(Call, kw_only=True):
+class MessageCall(msgspec.Struct, forbid_unknown_fields=True):
     """A message, with the job to enqueue if none has its key."""
 
     name: str
+    job: Call
     value: Raw = Raw(b"null")
     id: str | None = None
     id_until: float | str = ID_UNTIL
@@ -31,6 +32,10 @@ class MessageCall(Call, kw_only=True):
 
 async def post(context: Context) -> Response:
     context.require("signal", context.request.path_params["name"])
+    if not context.grant.scopes("key") and context.grant.own:
+        raise HttpError(
+            403, "you are granted only your own jobs, so you may not post to a shared key, whose job may be another's"
+        )
     return await run_in_threadpool(_post, context, requested_task(context), await context.body())
 
 
@@ -42,7 +47,7 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
         raise HttpError(422, str(error)) from None
     if task.batching is not None:
         raise HttpError(422, f"{task.name} is a batch, which cannot receive messages")
-    app, new, text, id = context.app, new_job(context, task, call), bytes(call.value).decode(), call.id
+    app, new, text, id = context.app, new_job(context, task, call.job), bytes(call.value).decode(), call.id
     try:
         check_starts(new)
     except ConfigError as error:

@@ -39,15 +39,14 @@ def enqueue(id: str, task: str, call: Schema, job: Schema) -> Operation:
 
 def post_to_key(id: str, task: str, call: Schema) -> Operation:
     """Return the operation that posts a message to a key of one task. `call` is the schema of one of its calls."""
-    fields = {"name": TEXT, "value": ANY, "id": TEXT, "id_until": {"anyOf": [NUMBER, TEXT]}}
-    required = [*call.get("required", ()), "name", "options"]
+    body = record(name=NAME, value=ANY, id=nullable(NAME), id_until={"anyOf": [NUMBER, TEXT]}, job=call)
     result = record(id=nullable(TEXT), name=TEXT, added=BOOLEAN, started=BOOLEAN)
     return _operation(
         id,
         f"Post a message to the job of {task} that has a key",
         {200: _json("The job existed, or the message's id is known.", result), 201: _json("The job was enqueued.", result)},
         (400, 404, 413, 415, 422),
-        body=call | {"properties": call["properties"] | fields, "required": required},
+        body=body | {"required": ["name", "job"], "additionalProperties": False},
     )
 
 

@@ -35,8 +35,8 @@ def warn_of_taken(run: Run, journal: Journal, waits: Iterable[str]) -> None:
             with suppress(RotaError):
                 if (taken := read_signal(run.client.link_store(), run.job.id, wait)) is not None and taken.result is not None:
                     journal.warn(
-                        f"the wait {split_name(wait)[0]!r} took a message, but the task returned without getting it: to wait for "
-                        "several things, use wait_any, which takes nothing"
+                        f"the wait {split_name(wait)[0]!r} took a message, but the task returned without getting it: to wait "
+                        "for several things, use wait_any, which takes nothing"
                     )
 
 

@@ -2,9 +2,11 @@
 
 -- The same function as before, but it first marks the envelopes of the job's unread messages as abandoned, for `promote`. Their
 -- outcome is the job's. A job that its run has ended and that is not kept counts as succeeded, because it cannot be retried.
+-- It also no longer waits for an open transaction that has posted to a job that is not kept, and so has locked its inbox.
 create or replace function rota_end_links() returns trigger language plpgsql
 set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $links$ declare
     ended record;
+    inbox_lock constant text := chr(31) || 'posted' || chr(31) || '%' || chr(30);
     begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
     select state, reason, result into ended from ROTA_HISTORY where id = old.id;
@@ -30,7 +32,9 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
         ));
     end if;
     if old.waits is not null and ended.state is null then
-        delete from ROTA_LINKS where job = old.id and stage <> 'abandoned';
+        delete from ROTA_LINKS where job = old.id and stage <> 'abandoned' and name not like inbox_lock;
+        delete from ROTA_LINKS
+        where ctid = any(array(select ctid from ROTA_LINKS where job = old.id and name like inbox_lock for update skip locked));
     elsif old.sequence is not null then
         update ROTA_HISTORY set sequence = old.sequence where id = old.id;
     end if;
