@@ -171,6 +171,8 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         r"|(insert into|alter table) rota_finished_counts "
         # The trigger that ends links, which their jobs do not have, and the privileges on that table.
         r"|create trigger rota_job_ended |create function rota_end_links\(|select set_config\('rota\.\w+_table'|do \$grants\$"
+        # Its replacement by one that also marks envelopes, which a gate keeps from them.
+        r"|drop trigger rota_job_ended$|create or replace function rota_end_links\("
         r"|create (or replace )?function rota_enqueue\(|alter function rota_enqueue set |do \$search_path\$"
         # Its replacement by one with a further optional parameter.
         r"|alter function rota_enqueue rename to |do \$privileges\$"

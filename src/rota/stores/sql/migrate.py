@@ -30,6 +30,8 @@ _CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CONCURRENT_INDEX = re.compile(r"^create index concurrently (\w+)\s+on (\w+)[^;]*;", re.MULTILINE)
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
+_DROP_TRIGGER = re.compile(r"drop trigger (\w+)$")
+"""Only for a trigger that the script creates again."""
 _FUNCTION = re.compile(
     r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
 )
@@ -108,7 +110,11 @@ def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> lis
     dropped = dropped_tables(run, dialect)
     if not dropped:
         return []
-    statements = _statements(dialect, run("version", {})[0][0])
+    statements: list[str] = []
+    for statement in _statements(dialect, run("version", {})[0][0]):
+        if replaced := _DROP_TRIGGER.match(statement):
+            statements = [each for each in statements if not each.startswith(f"create trigger {replaced[1]} ")]
+        statements.append(statement)
     # SQLite renames a table only once no trigger refers to a missing one.
     for name in sorted(dropped, key=lambda name: name in _RENAMED.values()):
         for statement in statements:
@@ -232,7 +238,7 @@ def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
             lines += _describe_lock(found[1], new, sizes, "locked while its rows (about {rows}) are changed")
         elif found := _CREATE_TRIGGER.match(statement):
             lines += _describe_lock(found[1], new, sizes, "writes are blocked while its rows (about {rows}) are read")
-        elif not _FUNCTION.match(statement):
+        elif not (_FUNCTION.match(statement) or _DROP_TRIGGER.match(statement)):
             lines.append(f"unknown locks for {statement.splitlines()[0]!r}")
     return list(dict.fromkeys(lines))
 
