@@ -13,7 +13,7 @@ from rota.stores.redis.client import Client, batched
 
 _PER_SCRIPT = 50
 """The server reads each value whole, so a script reads few."""
-_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None, int | None]]).decode
+_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
 
 
 class RedisPreviews:
@@ -47,7 +47,8 @@ def _bytes_for(length: int) -> int:
 
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
     for batch in batched(places, min(step, _PER_SCRIPT)):
-        for at, parent, *fields in _links(
+        for at, parent, strict, output, outcome, result, last in _links(
             client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
         ):
-            yield Link(job, *batch[at], parent and records.canonical_id(parent), *fields)  # type: ignore[arg-type]
+            fields = strict, output, outcome, result, *workflows.reason_and_arrival(parent, last)
+            yield Link(job, *batch[at], parent and records.canonical_id(parent), *fields)

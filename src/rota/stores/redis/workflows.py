@@ -9,7 +9,6 @@ from itertools import islice
 from operator import attrgetter
 
 from msgspec import json, msgpack
-from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import NEVER, Count, ExportedJob, KeptOutcome, Link, NewJob, State, Waiting
@@ -30,7 +29,7 @@ Counters = dict[str, dict[str, int]]
 ReadLinks = Callable[..., Iterator[Link]]
 """A function like `_read_links`."""
 
-_Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None, Micros | None]
+_Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]
 _counters = msgpack.Decoder(list[list[str]]).decode
 _appended = msgpack.Decoder(Appended).decode
 _signalled = msgpack.Decoder(tuple[bool, State | None]).decode
@@ -213,7 +212,7 @@ def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
         (
             link.name,
             link.n,
-            (link.parent and compact_id(link.parent), *astuple(link)[4:]),
+            (link.parent and compact_id(link.parent), link.strict, link.output, link.outcome, link.result, _last_field(link)),
             (link.name, link.n) in ended,
         )
         for link in exported.links
@@ -277,6 +276,15 @@ def _places(counters: Counters, names: Iterable[str], after: tuple[str, int] | N
             yield from ((name, n) for n in range(max(first, counters[name].get("first", 0)), counters[name].get("last", 0) + 1))
 
 
+def reason_and_arrival(parent: str | None, last: str | None) -> tuple[str | None, Micros | None]:
+    """Read the last field of a stored link; see `Links.arrival` in `scripts/prelude/links.lua`."""
+    return (None, int(last)) if parent is None and last is not None and last.isdecimal() else (last, None)
+
+
+def _last_field(link: Link) -> str | None:
+    return link.reason if link.arrival is None else str(link.arrival)
+
+
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = MAX_PER_SCRIPT) -> Iterator[Link]:
     key = client.key(f"links:{compact_id(job)}")
     for batch in batched(places, step):
@@ -284,7 +292,8 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         assert isinstance(found, list)
         for (name, n), packed in zip(batch, found, strict=True):
             if packed is not None:
-                parent, strict, output, outcome, result, reason, arrival = known([*msgpack.decode(packed), None], _Link)
+                parent, strict, output, outcome, result, last = known(msgpack.decode(packed), _Link)
+                reason, arrival = reason_and_arrival(parent, last)
                 if isinstance(result, tuple):
                     shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
                     result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")

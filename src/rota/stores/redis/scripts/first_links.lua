@@ -10,7 +10,7 @@ for _, name in ipairs(names) do
   for n = tonumber(first) or 1, tonumber(last) or 0 do
     local link = Links.load(id, Links.field(name, n))
     if link then
-      reply[#reply + 1] = record(name, n, link[OUTCOME], link[LINK_RESULT], link[ARRIVAL])
+      reply[#reply + 1] = record(name, n, link[OUTCOME], link[LINK_RESULT], Links.arrival(link))
       break
     end
   end

@@ -9,7 +9,7 @@ for at, place in ipairs(places) do
     local result = link[LINK_RESULT]
     if type(result) == 'table' then result = call('HGET', Links.kept_key(link[PARENT]), result[1]) or nil end
     link[LINK_RESULT] = result and beginning(result, bytes)
-    reply[#reply + 1] = record(at - 1, unpack(link, 1, ARRIVAL))
+    reply[#reply + 1] = record(at - 1, unpack(link, 1, LINK_REASON))
   end
 end
 return done(list(reply))

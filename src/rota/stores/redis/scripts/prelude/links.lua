@@ -16,7 +16,10 @@ function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(
 
 -- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields. A
 -- shared result is an array of its digest.
-local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON, ARRIVAL = 1, 2, 3, 4, 5, 6, 7
+local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
+
+-- Release 0.3.0 rejects a longer record. A link without a parent has no reason, and has the digits of its arrival there.
+function Links.arrival(link) return not link[PARENT] and tonumber(link[LINK_REASON]) or nil end
 
 -- See `rota.model.workflows.VERSION_LINK`.
 local VERSION_LINK = '\31version'
@@ -70,7 +73,7 @@ function Links.load(id, field)
   return packed and cmsgpack.unpack(packed)
 end
 
-function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, ARRIVAL)) end
+function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
 
 -- Return whether a job has each of these links, as [name, n, outcome, digest]. Without a digest, any result will do.
 function Links.has_all(id, job, known)
@@ -173,7 +176,9 @@ end
 local function last_arrival(id) return tonumber(call('HGET', Links.counts_key(id), '\0arrival')) or -1 end
 
 -- Return the link of a signal or message that arrives now.
-function Links.arriving(id, value) return {nil, false, false, 'succeeded', value, nil, math.max(now, last_arrival(id) + 1)} end
+function Links.arriving(id, value)
+  return {nil, false, false, 'succeeded', value, string.format('%.0f', math.max(now, last_arrival(id) + 1))}
+end
 
 -- Store a new link. The links of one name must be added in the order of their numbers.
 function Links.add(id, name, n, link)
@@ -183,7 +188,8 @@ function Links.add(id, name, n, link)
     link[LINK_RESULT] = Links.result(link[PARENT], link[LINK_RESULT])
   end
   Links.save(id, field, link)
-  if link[ARRIVAL] and link[ARRIVAL] > last_arrival(id) then call('HSET', counts, '\0arrival', link[ARRIVAL]) end
+  local arrival = Links.arrival(link)
+  if arrival and arrival > last_arrival(id) then call('HSET', counts, '\0arrival', link[LINK_REASON]) end
   if name:sub(1, #POSTED) == POSTED then return call('HINCRBY', counts, POSTED .. '\0count', 1) end
   if n > 0 then call('HSET', counts, name .. '\0last', n) end
   if link[PARENT] then

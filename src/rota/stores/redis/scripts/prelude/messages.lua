@@ -9,7 +9,7 @@ function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   if (size or 0) + #value + MESSAGE_SIZE > max_size then return 'full' end
   require_version(SIGNALS_VERSION)
   local n, message = (last or 0) + 1, Links.arriving(id, value)
-  local function beside(result) return {nil, false, false, 'succeeded', result, nil, message[ARRIVAL]} end
+  local function beside(result) return {nil, false, false, 'succeeded', result, message[LINK_REASON]} end
   if posted then Links.add(id, posted, 1, beside(envelope and cjson.encode({envelope.id_key, envelope.job.id}))) end
   Links.add(id, inbox, n, message)
   if envelope then Links.add(id, Unread.envelopes_name(inbox), n, beside(envelope.text)) end

@@ -33,7 +33,7 @@ function Unread.envelopes(id)
         local link = Links.load(id, Links.field(name, n))
         if link then
           local envelope = Unread.decode(link[LINK_RESULT])
-          envelope.n, envelope.arrival, found[#found + 1] = n, link[ARRIVAL], envelope
+          envelope.n, envelope.arrival, found[#found + 1] = n, Links.arrival(link), envelope
         end
       end
     end
@@ -63,8 +63,8 @@ end
 function Unread.arrivals(id)
   local arrivals, ids = {}, {}
   Links.each(id, function (field, link)
-    if not link[ARRIVAL] then return end
-    if field:sub(1, #POSTED) == POSTED then ids[field] = link else arrivals[link[ARRIVAL]] = true end
+    if not Links.arrival(link) then return end
+    if field:sub(1, #POSTED) == POSTED then ids[field] = link else arrivals[Links.arrival(link)] = true end
   end)
   return arrivals, ids
 end
@@ -74,7 +74,7 @@ function Unread.release_ids(id, had, ids)
   if not next(ids) then return end
   local has = Unread.arrivals(id)
   for field, link in pairs(ids) do
-    if had[link[ARRIVAL]] and not has[link[ARRIVAL]] then
+    if had[Links.arrival(link)] and not has[Links.arrival(link)] then
       if call('HDEL', Links.key(id), field) == 1 then call('HINCRBY', Links.counts_key(id), POSTED .. '\0count', -1) end
       local lasting = link[LINK_RESULT] and cjson.decode(link[LINK_RESULT])
       if lasting then Unread.release_id(lasting[1], (lasting[2]:gsub('-', ''))) end
