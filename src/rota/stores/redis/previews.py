@@ -50,5 +50,6 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         for at, parent, strict, output, outcome, result, last in _links(
             client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
         ):
-            fields = strict, output, outcome, result, *workflows.reason_and_arrival(parent, last)
-            yield Link(job, *batch[at], parent and records.canonical_id(parent), *fields)
+            reason, arrival = workflows.reason_and_arrival(parent, last)
+            name, n = batch[at]
+            yield Link(job, name, n, parent and records.canonical_id(parent), strict, output, outcome, result, reason, arrival)

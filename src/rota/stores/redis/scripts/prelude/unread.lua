@@ -53,7 +53,6 @@ function Unread.report(id, job, is_dropped)
   for _, envelope in ipairs(Unread.envelopes(id)) do
     if is_dropped and envelope.id_key then Unread.release_id(envelope.id_key, envelope.id) end
     call('RPUSH', UNDELIVERED, record(id, job[TASK], envelope.inbox, is_dropped))
-    call('LTRIM', UNDELIVERED, -1000, -1)
     has_link_work = true
     if not caller_promotes then notify() end
   end
