@@ -24,7 +24,7 @@ KEYS: dict[str, Options] = {
     "lately": {"key_until": 50},
 }
 """The options that go with each unique key."""
-_STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1", "varying", "flaky")
+_STEPS = ("one", "two", "sleep", "receive", "timed", "gather", "turn #1", "varying", "flaky", "any", "race")
 _USUAL = ("enqueue",) * 7 + ("run", "wait", "wait")
 _RARE = (
     *("cancel", "retry", "retry", "delete", "edit", "signal", "pause", "jump", "purge", "purge", "size"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
@@ -157,6 +158,11 @@ class World:
             is_next = number > job.heard if job.was_retried else number == job.heard + 1
             promises.check(number == job.heard if name in job.steps else is_next, "messages come in order, once", job, number)
             job.heard = number
+        elif name == "any":
+            first = current.wait_any("bell", "note")
+            promises.check(first == _rivals(job)[0], "wait_any returns the name that arrived first", job, first)
+        elif name == "race":
+            asyncio.run(self._race(job))
         elif name == "varying":
             is_refused = name in job.steps and promises.specs[job.task].get("strict_steps") == "arguments"
             if is_refused:
@@ -179,6 +185,19 @@ class World:
             current.step(name, lambda: promises.check(name not in job.steps, "a saved step runs once", job, name))
         if name not in job.steps:
             job.attempts, job.steps[name] = 0, promises.now
+
+    async def _race(self, job: Record) -> None:
+        """Wait for a signal beside a sleep, and if that wins, again with a later deadline."""
+        current, began = current_job(), job.steps.setdefault("racing", self.promises.now)
+        tasks = [asyncio.create_task(each) for each in (current.areceive("raced", timeout=20), current.asleep("nudge", 10))]
+        done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        for loser in rest:
+            loser.cancel()
+        if tasks[0] not in done:
+            try:
+                await current.areceive("raced", timeout=50)
+            except WaitTimeout:
+                self.promises.check(self.promises.now >= began + 60, "a wait after a cancelled one has its own deadline", job)
 
     def _flaky(self, job: Record, name: str) -> None:
         """Run a step that fails twice. It has two or three attempts, and the job compensates if those are too few."""
@@ -365,12 +384,14 @@ class World:
             job.latest = NEVER if self.promises.may_be_suspended(job) else due + self.promises.slack(job)
 
     def signal(self, handle: Job[Any], job: Record) -> None:
-        for name in SIGNALS:
+        for name in (*SIGNALS, "raced"):
             handle.signal(name, handle.id)
+        for name in _rivals(job):
+            handle.signal(name) if name == "bell" else handle.post(name, id="once")
         added = [handle.post("turn", job.posted + 1, id=str(job.posted)) for _ in range(2)]
         self.promises.check(added == [True, False], "a message's id adds it once", job)
         job.posted += 1
-        if job.started and not {*SIGNALS, MESSAGE}.isdisjoint(self.promises.specs[job.task].get("steps", ())):
+        if job.started and not {*SIGNALS, MESSAGE, "any", "race"}.isdisjoint(self.promises.specs[job.task].get("steps", ())):
             job.earliest = 0
 
     def pause(self, name: str, seconds: int | None) -> None:
@@ -439,3 +460,8 @@ class World:
         if any("keep_failed" in spec for spec in self.promises.specs.values()):  # a plan seldom purges late enough for it
             self.jump(200)
             self.purge()
+
+
+def _rivals(job: Record) -> list[str]:
+    """Return the signal and the message of `wait_any`, in the order in which this job gets them."""
+    return sorted(["bell", "note"], reverse=job.task < "c")

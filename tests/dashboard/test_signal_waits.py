@@ -155,3 +155,20 @@ def test_a_message_is_posted_once_and_one_that_is_never_read_is_shown(office):
     assert (job.refresh().status, "<b>late" in page.text) == ("succeeded", False)
     assert "Messages that it never read Name Value turn" in text(page)
     assert [link.result for link in office.store.unread_messages(job.id, 9)] == ['"<b>late</b>"']
+
+
+def test_a_job_in_wait_any_is_listed_under_each_name_and_takes_either_kind(office):
+    job = office.task(lambda: current_job().wait_any("<b>item", "checkout"), name="shop").enqueue()
+    office.drain()
+    client = client_of(office)
+    for page in (f"/jobs/{job.id}", "/jobs?signal=checkout", "/workflows"):
+        response = client.get(page)
+        assert (job.id in response.text, "checkout" in response.text, "<b>item" in response.text) == (True, True, False)
+    assert "The first signal or message of <b>item, checkout" in text(client.get(f"/jobs/{job.id}"))
+    assert job.id[-8:] in run(office, "--signal", "checkout")
+    assert json.loads(run(office, "explain", job.id, "--json"))["any_of"] == ["<b>item", "checkout"]
+    assert "signal or message awaited" in run(office, "show", job.id)
+    assert "did you mean 'checkout'" in run(office, "post", job.id, "chekout", "1", "--force")
+    assert "does not wait" not in run(office, "signal", job.id, "checkout", "1")
+    office.drain()
+    assert 'Arrived first "checkout"' in text(client.get(f"/jobs/{job.id}"))

@@ -22,6 +22,7 @@ from rota.model import NEVER
 from rota.model.jobs import Envelope
 from rota.model.workflows import Message
 from rota.rules.messages import inbox_name, posted_name
+from rota.rules.steps import wait_name
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather
@@ -32,6 +33,8 @@ PATIENCE = 60.0
 """Seconds after the last fault by which every job must have ended."""
 MESSAGES = 5
 """How many messages a conversation has."""
+RIVALS = ("tea", "jam", "tea", "bell", "jam")
+"""The messages that a job of `wait_any` is sent, around the signal `bell`."""
 WORKLOADS: dict[str, tuple[str, ...]] = {
     "plain": ("plain", "plain", "timed"),
     "priorities": ("ranked",),
@@ -50,6 +53,7 @@ WORKLOADS: dict[str, tuple[str, ...]] = {
     "conversations": ("talking", "plain", "plain", "plain", "plain"),
     "step_retries": ("saga", "plain", "plain", "plain", "plain"),
     "sessions": ("session", "plain", "plain", "plain", "plain", "plain"),
+    "choices": ("choosing", "plain", "plain", "plain", "plain"),
     "schedules": ("periodic", "unique", "plain"),
 }
 """The kinds of job in each workload."""
@@ -172,10 +176,10 @@ class World(logging.Handler):
         task, arguments = self.app.tasks[kind], {"number": number, "seconds": seconds, "fails": fails, "cost": spec.cost}
         id = task.using(**options).enqueue(**({"items": (number, seconds, fails)} if task.batching else arguments)).id
         self.promises.enqueued(id, spec)
-        if kind == "talking":
+        if kind in ("talking", "choosing"):
             link = Link(self.kernel, "sender", self.app.store, LEASE, lambda _link, _name, call, args: call(*args), self.counts)
             link.weather = Weather(self.weather.latency, lost=0.2)
-            self.kernel.spawn(link.process, partial(self._post, link, id))
+            self.kernel.spawn(link.process, partial(self._post if kind == "talking" else self._send_rivals, link, id))
         return id
 
     def _post(self, link: Link, id: str) -> None:
@@ -222,6 +226,16 @@ class World(logging.Handler):
             elif job.status is not State.SUCCEEDED:
                 return False
         return numbers == list(range(MESSAGES))
+
+    def _send_rivals(self, link: Link, id: str) -> None:
+        """Send `RIVALS` in order over a lossy link, each until a reply comes."""
+        with suppress(MoveRefused):
+            for number, name in enumerate(RIVALS):
+                message, reply = Message(id, inbox_name(name), str(number), 10**6, posted_name(name, str(number))), None
+                self.kernel.sleep(self.random.choice((0, 0, 0.01, 1.0)))
+                while reply is None:
+                    with suppress(StoreUnavailable):
+                        reply = link.signal(id, wait_name(name), str(number)) if name == "bell" else link.post(message)
 
     def _deliver(self, spec: Spec, seconds: float, fails: bool) -> str:
         """Enqueue with a lasting key over a lossy link. The producer repeats its insert, or dies and starts afresh."""
@@ -334,6 +348,7 @@ class World(logging.Handler):
                 "stepped": self._work_in_steps,
                 "talking": self._talk,
                 "session": self._serve,
+                "choosing": self._choose,
                 "saga": self._ship_or_refund,
             }.get(job.task, self._work_once)
             return work(link, run, seconds, fails)
@@ -453,6 +468,24 @@ class World(logging.Handler):
             for _ in range(2):
                 current_job().receive_next("turn", int, timeout=0.2)
         return self._work_once(link, run, seconds, fails)
+
+    def _choose(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        """Receive `RIVALS`, whichever `wait_any` names."""
+        job, label = current_job(), f"job {self.promises.specs[run.id].number}"
+        for number in range(len(RIVALS)):
+            name = None
+            while name is None:
+                with suppress(WaitTimeout):
+                    name = job.wait_any(*RIVALS, timeout=0.9)
+            value = job.receive(name, int) if name == "bell" else job.receive_next(name, int)
+            self.promises.require(value == number, f"arrival: {label} got {name} {value} in place of {number}")
+        self.kernel.sleep(seconds)
+        if fails and job.attempt == 1 and run.claim % 2:
+            raise OSError("the job failed")
+        run.abandoned = link in self._stopped
+        self.promises.ended(run)
+        run.returned = True
+        return run.serial
 
     def _crash_if_fatal(self, link: Link, runs: list[Run]) -> None:
         """End the process and replace it, as a supervisor would."""

@@ -15,7 +15,7 @@ import pytest
 from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import Rota, current_job
-from rota.execution.steps import run
+from rota.execution.steps import blocking, run
 from rota.execution.steps.replay import Replay
 from rota.model.control import Suspend
 from rota.testing import Clock, drain_through, rehearse
@@ -527,3 +527,54 @@ def test_a_wait_under_async_to_sync_suspends_at_once(app):
     job = app.task(lambda: async_to_sync(current_job().areceive)("paid"), name="order").enqueue()
     app.drain()
     assert (job.refresh().status, warnings(job)) == ("scheduled", [])
+
+
+@pytest.mark.parametrize("wait", ["areceive", "areceive_next", "await_any"])
+def test_a_wait_can_suspend_the_job_beside_a_busy_branch(app, wait):
+    async def approval() -> None:
+        await getattr(current_job(), wait)("paid", suspend=True)
+
+    @app.task
+    async def order() -> None:
+        background = asyncio.create_task(watch())
+        try:
+            await asyncio.gather(approval(), current_job().astep("reserve", asyncio.sleep, READ))
+        finally:
+            background.cancel()
+
+    job = order.enqueue()
+    app.drain()
+    assert (job.refresh().status, warnings(job)) == ("scheduled", [])
+    assert "reserve" in [step.name for step in job.steps()]
+    job.post("paid") if wait == "areceive_next" else job.signal("paid")
+    app.drain()
+    assert job.refresh().status == "succeeded"
+
+
+@pytest.mark.timeout(15)
+def test_a_replay_does_not_wait_for_a_branch_behind_a_semaphore_that_a_later_step_holds(app, monkeypatch):
+    monkeypatch.setattr(Replay, "timeout", 0.1)
+    pages = ["first", "second"]
+
+    @app.task(strict_steps=False)
+    async def crawl() -> None:
+        slots = asyncio.Semaphore(1)
+
+        async def fetch(page: str) -> None:
+            async with slots:
+                await current_job().astep(page, str)
+
+        await asyncio.gather(*map(fetch, pages))
+        await current_job().asleep("replay", 60)
+
+    job = crawl.enqueue()
+    app.drain()
+    pages.reverse()
+    drain_through(app, minutes=2)
+    assert job.refresh().status == "succeeded"
+
+
+def test_the_frames_of_no_further_library_are_read():
+    tables = [each for each in vars(blocking).values() if isinstance(each, dict) and isinstance(next(iter(each), 0), tuple)]
+    packages = {module.partition(".")[0] for table in tables for module, _ in table}
+    assert packages == {"rota", "asyncio", "concurrent", "anyio", "asgiref", "pydantic_ai", "pydantic_graph"}

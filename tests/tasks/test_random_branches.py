@@ -93,8 +93,9 @@ class Plan:
         signals = list(self.signals)
         legs = [self.action(f"{name}/{n} {kind}", kind, at, spans[n]) for n, kind in enumerate(kinds)]
         winner, over, _ = min(legs, key=lambda leg: leg[1])
-        if any(leg is not winner and leg.kind != "sleep" and end <= self.served(over) for leg, end, _ in legs):
-            self.signals = signals  # after a downtime, a store does not know when each signal or result came
+        over_by_then = [leg.kind for leg, end, _ in legs if end <= self.served(over) and leg.kind != "sleep"]
+        if set(over_by_then) != {"signal"} and len(over_by_then) > (winner.kind != "sleep"):
+            self.signals = signals  # after a downtime, a store does not know when each result came
             return self.race(name, at)
         return Action(name, "race", [leg[0] for leg in legs]), over, [winner.name]
 
@@ -273,8 +274,6 @@ def merged(results):
 
 def case(seed):
     marks = [] if seed < 6 else [pytest.mark.slow] if seed < 30 else [pytest.mark.full]
-    if seed == 15:  # a known fault: on a busy machine, its replay sometimes reports the loser of a race as skipped
-        marks = [pytest.mark.full]
     return pytest.param(seed, marks=marks, id=f"seed{seed}-{HOSTS[seed % len(HOSTS)]}")
 
 

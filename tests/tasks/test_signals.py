@@ -238,7 +238,7 @@ def test_the_loser_of_a_race_can_be_received_again(timed):
     assert job.result() == 2
 
 
-def test_of_the_signals_that_one_run_finds_the_earliest_wait_wins(timed):
+def test_of_the_signals_that_one_run_finds_the_earliest_to_arrive_wins(timed):
     @timed.task(keep_result=True)
     async def review() -> str:
         return await first_of("reject", "approve")
@@ -247,7 +247,7 @@ def test_of_the_signals_that_one_run_finds_the_earliest_wait_wins(timed):
     for job in jobs:
         job.signal("approve"), job.signal("reject")
     timed.drain()
-    assert {job.result() for job in jobs} == {"reject"}
+    assert {job.result() for job in jobs} == {"approve"}
 
 
 @pytest.mark.parametrize("group", [True, False])

@@ -138,6 +138,7 @@ def explanation_record(explanation: Explanation) -> Record:
         "wait": wait and {"jobs": waiting_record(wait.jobs), "step": wait.step, "predecessor": wait.predecessor},
         "signals": [] if wait is None else wait.signals,
         "messages": [] if wait is None else wait.messages,
+        "any_of": [] if wait is None else wait.any_of,
         "expects": {} if wait is None else wait.expects,
         "halted_by": wait and wait.halted_by,
         "call": call_record(explanation.call),

@@ -69,7 +69,7 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     kept: list[SavedStep] = []
     for link in step_links(flows, job.id):
         saved = describe(flows, link)
-        signal = read_signal(flows, job.id, link.name) if saved.receives and job.state.final else None
+        signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
         if saved.kind == "attempt" and any(each.name == saved.name for each in again[-1:]):
             continue
         if saved.kind != "warning":
@@ -91,7 +91,8 @@ def _effect(step: SavedStep, once: bool, is_kept: bool) -> str:
         if is_kept:
             return f"the {step.kind} is kept, and is received again"
         return f"waits for the {step.kind} again" if step.value is None else f"the {step.kind} must be sent again"
-    return {"sleep": "sleeps again", "error": "its caught error is forgotten"}.get(step.kind, "runs again")
+    effects = {"sleep": "sleeps again", "any": "decides again", "error": "its caught error is forgotten"}
+    return effects.get(step.kind, "runs again")
 
 
 def _jobs(number: int) -> str:

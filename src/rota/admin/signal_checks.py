@@ -12,11 +12,11 @@ from rota.admin.waits import expected_types
 from rota.codec.signal_types import SignalType
 from rota.model import Link, State
 from rota.rules.steps import EXPECTS, SIGNAL, split_name, timeouts_before, wait_name
-from rota.rules.waits import awaited_name, is_for_message
+from rota.rules.waits import awaited_name, is_any, is_for_message
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.saved_steps import read_signal
+from rota.tasks.saved_steps import names_of, read_signal
 
 _MAX_LISTED = 5
 _MAX_READ = 100
@@ -49,14 +49,20 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
     return SignalCheck(warning=not_awaited(flows, id, links, "signal", name))
 
 
-def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str:
-    """Return the warning for a signal or a message for which the job has no wait among its steps."""
+def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str | None:
+    """Return the warning for a signal or a message for which the job has no wait of its own, unless `wait_any` names it."""
     waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
+    other = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
+    if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
+        return None
     pending = {
-        awaited_name(wait): "message" if is_for_message(wait) else "signal"
+        each: kind if is_any(wait) else "message" if is_for_message(wait) else "signal"
         for wait in waits
         if read_signal(store, id, wait.name) is None
+        for each in names_of(store, wait)
     }
+    if other and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
+        pending[name] = "message" if kind == "signal" else "signal"
     labels = {each: f"{'' if its == kind else f'the {its} '}{each!r}" for each, its in pending.items()}
     warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"
     if near := get_close_matches(name.casefold(), folded := {each.casefold(): each for each in pending}, 1):

@@ -13,11 +13,10 @@ from rota.model import JobRow, State
 from rota.model.signal_waits import PartialWaits, SignalWait
 from rota.rules.options import MAX_INT32
 from rota.rules.steps import SIGNAL, split_name
-from rota.rules.waits import awaited_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.saved_steps import read_signal
+from rota.tasks.saved_steps import names_of, read_signal
 
 MAX_WAITS = 10_000
 """The most waits that a bounded read returns."""
@@ -122,7 +121,7 @@ def awaits(store: Store, job: JobRow, signal: str | None) -> bool:
         return False
     flows = extended(previews(store))
     waits = (link for link in reversed(flows.steps(job.id)) if split_name(link.name)[1] == SIGNAL)
-    return any(signal in (None, awaited_name(wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
+    return any(signal in (None, *names_of(flows, wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
 
 
 def check_signal_name(signal: object) -> None:

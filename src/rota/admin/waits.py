@@ -100,6 +100,7 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
         return Wait(
             signals=[step.name for step in pending if step.kind == "signal"],
             messages=[step.awaited for step in pending if step.kind == "message"],
+            any_of=list(dict.fromkeys(name for step in pending for name in step.names)),
             expects={step.awaited: str(expected[step.name]) for step in pending if step.name in expected},
         )
     if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):

@@ -78,6 +78,9 @@ class EagerWorkflows:
         rest = (link for link in named if after is None or (link.name, link.n) > after)
         return sorted(rest, key=lambda link: (link.name, link.n))[:limit]
 
+    def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
+        return [link for name in names for link in self.links(job, 1, name, (name, 0))]
+
     def steps(self, job: str) -> list[Link]:
         return [link for link in self._links.get(job, ()) if link.parent is None and not link.n]
 

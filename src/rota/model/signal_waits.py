@@ -15,13 +15,15 @@ class SignalWait(Struct, frozen=True):
     task: str
     queue: str
     signal: str
-    """The name that the job passed to `receive` or `receive_next`."""
+    """The name that the job passed to `receive`, `receive_next` or `wait_any`."""
     since: Micros
     """When the job's last run ended. Whatever makes the job run again, such as another signal, restarts the wait."""
     due: Micros | None
     """When the job runs again without the signal, normally at its timeout. `None` if it waits forever."""
     is_message: bool = False
     """Whether it waits for a message, which `Job.post` adds."""
+    is_any: bool = False
+    """Whether it waits in `wait_any`, for a signal or a message of this name."""
 
 
 class PartialWaits(list[SignalWait]):

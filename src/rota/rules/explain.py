@@ -139,6 +139,11 @@ def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
             )
             if name in wait.expects:
                 sentences.append(f"That {kind}'s type is {wait.expects[name]}.")
+    if wait.any_of:
+        sentences.append(
+            f"It waits for {' or '.join(map(repr, wait.any_of))}, whichever arrives first: send a signal with rota jobs signal "
+            f"{job.id} NAME JSON, or add a message with rota jobs post {job.id} NAME JSON."
+        )
     if sentences:
         return sentences
     if wait.failed_attempt is not None:

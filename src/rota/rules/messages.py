@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
+from zlib import crc32
 
 from rota.errors import ConfigError, JobNotFound, MoveRefused
 from rota.model import NewJob, State
@@ -35,6 +36,23 @@ def check_message_name(name: str) -> str:
     if len(name := check_name("message", name)) > _MAX_NAME:
         raise ConfigError(f"message={name[:20]!r}…: the name of a message may have at most {_MAX_NAME} characters")
     return name
+
+
+def check_any_names(names: Sequence[str]) -> list[str]:
+    """Return the names that `wait_any` was given, in an order that does not depend on the caller's."""
+    if not names:
+        raise ConfigError('wait_any needs the names of signals or messages, as in wait_any("item", "checkout")')
+    return sorted({check_name("signal", name) for name in names})
+
+
+def any_label(names: Sequence[str]) -> str:
+    """Return what the steps of `wait_any` are called, before their numbers.
+
+    >>> any_label(["checkout", "item"])
+    'any(checkout, item)'
+    """
+    label = f"any({', '.join(names)})"
+    return label if len(label) <= _MAX_NAME else f"{label[: _MAX_NAME - 11]}… {crc32(label.encode()):08x})"
 
 
 def inbox_name(name: str) -> str:

@@ -33,6 +33,14 @@ class FailedTry(SavedError, frozen=True, omit_defaults=True):
     """What Rota 0.2.0 saves in place of `arguments`."""
 
 
+class Renewal(Struct, frozen=True, array_like=True):
+    """The deadline of a wait that the task has cancelled and called again."""
+
+    cancellations: int = 0
+    """How many calls of the wait came before."""
+    until: int = 0
+
+
 class Mark(Struct, frozen=True, omit_defaults=True):
     """Facts that a step's value has no room for, stored under the tag `SEEN`.
 
@@ -63,6 +71,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """The steps that a run went on without."""
     pending: list[str] = []
     """The waits that began before any steps ran concurrently, and were not over when some did."""
+    renewals: dict[str, Renewal] = {}
+    """By the stored name of the wait. The latest counts."""
 
 
 class StoredError(NamedTuple):
@@ -92,6 +102,7 @@ class ReplayState:
     """By `ended` event, where its error was last forgotten. The events before that are from runs in which the step failed."""
     overtaken: set[str] = field(default_factory=set)
     """The `began` events of those runs."""
+    renewals: dict[str, Renewal] = field(default_factory=dict)
 
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
         """Return those of these steps that have a saved value, wait or error. A try that was cancelled has done nothing."""
@@ -175,6 +186,7 @@ class _Reader:
         for event, before in mark.began.items():
             self._events.setdefault(event, just_before(self._events.get(before or "", (index, math.inf)), index))
         replay_state.inside |= mark.inside
+        replay_state.renewals |= mark.renewals
         replay_state.unordered.difference_update(mark.pending)
         replay_state.skipped.update(mark.skipped)
         replay_state.strict |= mark.strict

@@ -11,6 +11,7 @@ from rota.model.workflows import Restart
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE
 from rota.rules.options import check_name
 from rota.rules.steps import REJECTED, SIGNAL, split_name, timeouts_before, wait_mark, wait_name
+from rota.rules.waits import is_any
 
 _MAX_LISTED = 20
 """The most steps that an error lists."""
@@ -38,9 +39,9 @@ def restart(claim: int, links: Sequence[Link], items: Iterable[tuple[Link, str |
             first = ranges.pop()[1] if continues else item.n
             ranges.append((item.name, first, item.n))
     waits: dict[str, list[str]] = {}
-    for name in names:
-        if split_name(name)[1] == SIGNAL:
-            waits.setdefault(split_name(name)[0], []).append(name)
+    for link in links:
+        if split_name(link.name)[1] == SIGNAL and not is_any(link):
+            waits.setdefault(split_name(link.name)[0], []).append(link.name)
     signals: list[tuple[str, str]] = []
     for signal, each in waits.items():
         late = wait_name(signal, timeouts_before(each[-1]) + 1)

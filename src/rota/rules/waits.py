@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
@@ -15,7 +17,7 @@ from rota.model import Link, Waiting
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import NEVER
 from rota.rules.messages import MESSAGE, message_name
-from rota.rules.steps import SIGNAL, split_name
+from rota.rules.steps import SEEN, SIGNAL, split_name
 
 _MAX_LISTED = 5
 _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
@@ -49,6 +51,15 @@ class Wait(Struct, frozen=True):
     """If it waits to retry `step`, which attempt of that has failed, such as "2 of 5"."""
     error: str | None = None
     """The class and message of that attempt's error."""
+    any_of: list[str] = []
+    """The names that it has passed to `wait_any`. Each may be that of a signal or of a message."""
+
+
+class AnyWait(Struct, frozen=True):
+    """The saved value of a `wait_any`. It has the tag `SIGNAL`, and its signal is the name that it returns."""
+
+    any: list[str]
+    until: Micros
 
 
 def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
@@ -78,7 +89,7 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
 
 def wake_time(step: Link) -> Micros | None:
     """Return the time at which a step ends, if it is a sleep."""
-    fields = _fields(step)
+    fields = _fields(step) if (wait := any_wait(step)) is None else {"until": wait.until}
     until = fields.get("until") if len(fields) == 1 or split_name(step.name)[1] == SIGNAL else None
     return until if until is not None and 10**15 < until < NEVER else None  # a smaller number is a function's value
 
@@ -88,16 +99,52 @@ def is_for_message(wait: Link) -> bool:
     return MESSAGE in _fields(wait)
 
 
+def is_any(step: Link) -> bool:
+    """Return whether a step is a `wait_any`. The beginning of its value is enough."""
+    return split_name(step.name)[1] == SIGNAL and (step.result or "").startswith('{"any":')
+
+
+def any_wait(step: Link) -> AnyWait | None:
+    """Return the value of a step that is a `wait_any`, unless that is cut."""
+    with suppress(msgspec.MsgspecError):
+        return msgspec.json.decode(str(step.result), type=AnyWait) if is_any(step) else None
+    return None
+
+
+def with_renewals(steps: Sequence[Link]) -> list[Link]:
+    """Give each wait that was cancelled and called again the deadline of its last call."""
+    deadlines: dict[str, Micros] = {}
+    for step in steps:
+        if split_name(step.name) == ("", SEEN) and (step.result or "").startswith('{"renewals":'):
+            with suppress(msgspec.MsgspecError):  # it is cut
+                deadlines |= {name: until for name, (_, until) in msgspec.json.decode(str(step.result))["renewals"].items()}
+    return [_with_deadline(step, deadlines[step.name]) if step.name in deadlines else step for step in steps]
+
+
+def _with_deadline(wait: Link, until: Micros) -> Link:
+    with suppress(msgspec.MsgspecError):
+        if "until" in (fields := msgspec.json.decode(str(wait.result), type=dict[str, object])):
+            return replace(wait, result=msgspec.json.encode(fields | {"until": until}).decode())
+    return wait
+
+
+def awaited_names(wait: Link) -> list[str]:
+    """Like `awaited_name`, with all the names of a `wait_any`."""
+    return [awaited_name(wait)] if (found := any_wait(wait)) is None else found.any
+
+
 def awaited_name(wait: Link) -> str:
     """Return the name of the signal or of the message that a step with the tag `SIGNAL` waits for."""
     step = split_name(wait.name)[0]
     return message_name(step) if is_for_message(wait) else step
 
 
-def signal_wait(job: str, task: str, queue: str, stored: str, text: str, since: Micros, due: Micros | None) -> SignalWait:
-    """Return the record of the wait with this stored name and saved value."""
+def signal_waits_of(
+    job: str, task: str, queue: str, stored: str, text: str, since: Micros, due: Micros | None
+) -> list[SignalWait]:
+    """Return a record for each name that the wait with this stored name and saved value waits for."""
     wait = Link(job, stored, 0, result=text)
-    return SignalWait(job, task, queue, awaited_name(wait), since, due, is_for_message(wait))
+    return [SignalWait(job, task, queue, name, since, due, is_for_message(wait), is_any(wait)) for name in awaited_names(wait)]
 
 
 def gathered(step: Link) -> int | None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Literal, cast
 
 import msgspec
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros, to_datetime
 from rota._utils.dataclass_view import like_dataclass
@@ -26,7 +27,7 @@ else:
     step_attempts = LazyModule("rota.rules.step_attempts")
     waits = LazyModule("rota.rules.waits")
 
-Kind = Literal["step", "sleep", "gather", "signal", "message", "error", "attempt", "warning"]
+Kind = Literal["step", "sleep", "gather", "signal", "message", "any", "error", "attempt", "warning"]
 
 
 @like_dataclass
@@ -39,6 +40,8 @@ class Step(Struct, frozen=True):
 
     An `attempt` is a failed one of a step that has retries of its own.
 
+    `any` is a `wait_any`, whose value is the name that it returned.
+
     A `warning` has no name. It records that a run skipped saved steps, say, or that the job left messages unread.
     """
     value: Any = None
@@ -46,11 +49,11 @@ class Step(Struct, frozen=True):
     children: Waiting | None = None
     """The counts of the jobs of a `gather`."""
     until: datetime | None = None
-    """When a `sleep` ends, a `signal` or `message` times out, or the next `attempt` is due."""
+    """When a `sleep` ends, a `signal`, `message` or `any` times out, or the next `attempt` is due."""
     error: str | None = None
     """The class and message of an `error` or `attempt`, the text of a `warning`, or "timed out" for a wait."""
     pending: bool = False
-    """Whether a `signal` or `message` has neither come nor timed out."""
+    """Whether a `signal`, `message` or `any` has neither come nor timed out."""
 
 
 class SavedStep(Struct, frozen=True):
@@ -64,10 +67,16 @@ class SavedStep(Struct, frozen=True):
     error: str | None = None
     attempt: str | None = None
     """Which one an `attempt` was, such as "2 of 5"."""
+    names: list[str] = []
+    """What a `wait_any` waits for."""
 
     @property
     def receives(self) -> bool:
         return self.kind in ("signal", "message")
+
+    @property
+    def listens(self) -> bool:
+        return self.receives or self.kind == "any"
 
     @property
     def awaited(self) -> str:
@@ -76,7 +85,7 @@ class SavedStep(Struct, frozen=True):
 
     @property
     def pending(self) -> bool:
-        return self.receives and self.value is None and self.error is None
+        return self.listens and self.value is None and self.error is None
 
 
 def read_steps(store: WorkflowStore, job: str, *, has_ended: bool = False) -> list[Step]:
@@ -99,7 +108,8 @@ def unread_warnings(store: WorkflowStore, job: str) -> list[str]:
 
 def step_links(store: WorkflowStore, job: str) -> list[Link]:
     """Return the links of a job's steps, without the marks on its gathers and signals."""
-    return [step for step in store.steps(job) if split_name(step.name)[1] not in (ONCE, GATHER, SEEN, EXPECTS, REJECTED, AGAIN)]
+    steps = waits.with_renewals(store.steps(job))
+    return [step for step in steps if split_name(step.name)[1] not in (ONCE, GATHER, SEEN, EXPECTS, REJECTED, AGAIN)]
 
 
 def describe(store: WorkflowStore, step: Link) -> SavedStep:
@@ -119,13 +129,22 @@ def describe(store: WorkflowStore, step: Link) -> SavedStep:
         timed_out = signal is not None and signal.outcome is not State.SUCCEEDED
         value = None if signal is None else signal.result
         kind: Kind = "message" if waits.is_for_message(step) else "signal"
-        return SavedStep(name, kind, value, waits.wake_time(step), error="timed out" if timed_out else None)
+        names: list[str] = []
+        if waits.is_any(step):
+            step = replace(step, result=whole_result(store, step))
+            kind, names = "any", waits.awaited_names(step)
+        return SavedStep(name, kind, value, waits.wake_time(step), error="timed out" if timed_out else None, names=names)
     if (until := waits.wake_time(step)) is not None:
         return SavedStep(step.name, "sleep", until=until)
     if waits.gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:
         return SavedStep(step.name, "gather", jobs=jobs)
     value = step.result and step_arguments.split_digest(step.result)[0]
     return SavedStep(name, "step", '{"jobs":0}' if waits.gathered(step) == 0 else value)
+
+
+def names_of(store: WorkflowStore, wait: Link) -> list[str]:
+    """Return the names of the signals or messages that a step with the tag `SIGNAL` waits for."""
+    return waits.awaited_names(replace(wait, result=whole_result(store, wait)))
 
 
 def read_signal(store: WorkflowStore, job: str, name: str) -> Link | None:

@@ -65,18 +65,20 @@ class StepRunner(Protocol):
         connection: object = None,
         options: StepOptions | None = None,
     ) -> Any: ...
-    def sleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
-    async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None: ...
+    def sleep(self, name: str, until: float | timedelta | str | datetime, suspend: bool) -> None: ...
+    async def asleep(self, name: str, until: float | timedelta | str | datetime, suspend: bool) -> None: ...
     def gather(
-        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
     ) -> list[Any]: ...
     async def agather(
-        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
     ) -> list[Any]: ...
-    def receive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
-    async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any: ...
-    def receive_next(self, name: str, kind: object, timeout: Timeout) -> Any: ...
-    async def areceive_next(self, name: str, kind: object, timeout: Timeout) -> Any: ...
+    def receive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any: ...
+    async def areceive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any: ...
+    def receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any: ...
+    async def areceive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any: ...
+    def wait_any(self, names: Sequence[str], timeout: Timeout, suspend: bool) -> str: ...
+    async def await_any(self, names: Sequence[str], timeout: Timeout, suspend: bool) -> str: ...
     def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn: ...
     def emit(self, name: str, value: object) -> None: ...
     async def aemit(self, name: str, value: object) -> None: ...
@@ -271,23 +273,26 @@ class StepMethods(ABC):
         limit = None if timeout is None else check_timeout("timeout", timeout)
         return BoundSteps(self._steps(), StepOptions(check_attempts(max_attempts), retry_policies.policy_of(retry), limit))
 
-    def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
+    def sleep(self, name: str, until: float | timedelta | str | datetime, *, suspend: bool = False) -> None:
         """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.
 
         The task function then runs again from its start, so put the work before this call into steps. The time to continue is
         saved under `name` at the first call. Eager mode does not wait.
+
+        Every wait takes `suspend=True`. The job then suspends once its running steps have finished, even if another branch is
+        busy outside steps. Pass it under a framework that keeps background tasks, such as LangGraph's streams.
         """
-        self._steps().sleep(name, until)
+        self._steps().sleep(name, until, suspend)
 
-    async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None:
+    async def asleep(self, name: str, until: float | timedelta | str | datetime, *, suspend: bool = False) -> None:
         """Async version of `sleep`."""
-        await self._steps().asleep(name, until)
+        await self._steps().asleep(name, until, suspend)
 
     @overload
-    def receive(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    def receive(self, name: str, kind: type[R], /, *, timeout: Timeout = None, suspend: bool = False) -> R: ...
     @overload
-    def receive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
-    def receive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+    def receive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None, suspend: bool = False) -> Any: ...
+    def receive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None, suspend: bool = False) -> Any:
         """Free the slot until `Job.signal` sends a value under this name, and return it, decoded to the type `kind`.
 
         The task function then runs again from its start, as after `sleep`. Raises `WaitTimeout` once `timeout` has passed since
@@ -295,35 +300,66 @@ class StepMethods(ABC):
         fit `kind`. After a timeout, another call with this name waits again, and also gets a signal that came in between.
         Eager mode times out immediately, and needs a `timeout`.
         """
-        return self._steps().receive(name, kind, timeout)
+        return self._steps().receive(name, kind, timeout, suspend)
 
     @overload
-    async def areceive(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    async def areceive(self, name: str, kind: type[R], /, *, timeout: Timeout = None, suspend: bool = False) -> R: ...
     @overload
-    async def areceive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
-    async def areceive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+    async def areceive(self, name: str, kind: object = ..., /, *, timeout: Timeout = None, suspend: bool = False) -> Any: ...
+    async def areceive(self, name: str, kind: object = Any, /, *, timeout: Timeout = None, suspend: bool = False) -> Any:
         """Async version of `receive`."""
-        return await self._steps().areceive(name, kind, timeout)
+        return await self._steps().areceive(name, kind, timeout, suspend)
 
     @overload
-    def receive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    def receive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None, suspend: bool = False) -> R: ...
     @overload
-    def receive_next(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
-    def receive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+    def receive_next(self, name: str, kind: object = ..., /, *, timeout: Timeout = None, suspend: bool = False) -> Any: ...
+    def receive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None, suspend: bool = False) -> Any:
         """Like `receive`, but return the next message that `Job.post` has added under this name.
 
         Messages come in order, each once, and a replay gets the same ones. The wait for the third message is the step
         `"NAME #3"`. A message that comes after a `WaitTimeout` goes to the next call. Call it outside steps.
         """
-        return self._steps().receive_next(name, kind, timeout)
+        return self._steps().receive_next(name, kind, timeout, suspend)
 
     @overload
-    async def areceive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None) -> R: ...
+    async def areceive_next(self, name: str, kind: type[R], /, *, timeout: Timeout = None, suspend: bool = False) -> R: ...
     @overload
-    async def areceive_next(self, name: str, kind: object = ..., /, *, timeout: Timeout = None) -> Any: ...
-    async def areceive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None) -> Any:
+    async def areceive_next(
+        self, name: str, kind: object = ..., /, *, timeout: Timeout = None, suspend: bool = False
+    ) -> Any: ...
+    async def areceive_next(self, name: str, kind: object = Any, /, *, timeout: Timeout = None, suspend: bool = False) -> Any:
         """Async version of `receive_next`."""
-        return await self._steps().areceive_next(name, kind, timeout)
+        return await self._steps().areceive_next(name, kind, timeout, suspend)
+
+    def wait_any(self, *names: str, timeout: Timeout = None, suspend: bool = False) -> str:
+        """Free the slot until a signal or message with one of these names is unread, and return the name that arrived first.
+
+        It takes nothing: read the value with `receive` or `receive_next`, which then returns at once. A signal that the task
+        has received no longer counts. Raises `WaitTimeout` if nothing arrived within `timeout`, however late the job runs.
+        Call it outside steps.
+
+        >>> from rota import Rota, current_job
+        >>> app = Rota("memory://")
+        >>> @app.task(keep_result=True)
+        ... def shop() -> list[str]:
+        ...     job, cart = current_job(), []
+        ...     while job.wait_any("item", "checkout", timeout="30min") == "item":
+        ...         cart.append(job.receive_next("item", str))
+        ...     return cart
+        >>> job = shop.enqueue()
+        >>> job.post("item", "tea"), job.signal("checkout"), job.post("item", "jam")
+        (True, True, True)
+        >>> _ = app.drain()
+        >>> job.result()
+        ['tea']
+        >>> app.close()
+        """
+        return self._steps().wait_any(names, timeout, suspend)
+
+    async def await_any(self, *names: str, timeout: Timeout = None, suspend: bool = False) -> str:
+        """Async version of `wait_any`."""
+        return await self._steps().await_any(names, timeout, suspend)
 
     def continue_as_new(self, /, *args: Any, **kwargs: Any) -> NoReturn:
         """End this run, and start the job afresh with these arguments, atomically. A coroutine calls it without `await`.
@@ -366,6 +402,7 @@ class StepMethods(ABC):
         *,
         timeout: Timeout = None,
         fail_fast: bool = False,
+        suspend: bool = False,
     ) -> list[R]:
         """Enqueue one job of `task` for each tuple of arguments, free the slot until all have finished, and return the results.
 
@@ -394,7 +431,7 @@ class StepMethods(ABC):
         14
         >>> app.close()
         """
-        return self._steps().gather(name, task, calls, timeout, fail_fast)
+        return self._steps().gather(name, task, calls, timeout, fail_fast, suspend)
 
     async def agather(
         self,
@@ -404,9 +441,10 @@ class StepMethods(ABC):
         *,
         timeout: Timeout = None,
         fail_fast: bool = False,
+        suspend: bool = False,
     ) -> list[R]:
         """Async version of `gather`. `calls` is read in another thread."""
-        return await self._steps().agather(name, task, calls, timeout, fail_fast)
+        return await self._steps().agather(name, task, calls, timeout, fail_fast, suspend)
 
     def after(self, step: str | None = None) -> Iterator[Parent]:
         """Yield the jobs that this one waited for, with their outcomes, reading them from the store in pages.

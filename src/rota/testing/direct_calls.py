@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from itertools import count
+from itertools import chain, count
 from typing import Any, NoReturn
 
 import msgspec
@@ -17,6 +17,7 @@ from rota.errors import ConfigError, NotSupported, WaitTimeout
 from rota.model import Claimed
 from rota.model.control import Continue
 from rota.model.jobs import Progress
+from rota.rules.messages import check_any_names
 from rota.rules.step_attempts import is_for_job, next_delay
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
@@ -36,8 +37,9 @@ def fake_job(
     """Provide `current_job()` in this block, and record what a task that is called directly reports. No store is used.
 
     Steps call their function, `sleep` returns at once, and `receive` returns the value of that name in `signals`, or times
-    out. `receive_next` does the same with the values in `messages`, one by one. `continue_as_new` ends the block. `gather`,
-    `after` and `steps()` need a store and raise `NotSupported`. `version` is `current_job().version`.
+    out. `receive_next` does the same with the values in `messages`, one by one. For `wait_any`, the messages arrive in the
+    order given, and then the signals. `continue_as_new` ends the block. `gather`, `after` and `steps()` need a store and
+    raise `NotSupported`. `version` is `current_job().version`.
 
     >>> from rota import current_job
     >>> def load(rows: list[str]) -> None:
@@ -104,6 +106,7 @@ class _Attempt:
         self.job = job
         self._record = record
         self._signals = signals
+        self._received: set[str] = set()
         self._messages = {name: iter(values) for name, values in messages.items()}
 
     @property
@@ -162,29 +165,45 @@ class _Attempt:
                 break
         return self._record.steps[name]
 
-    def sleep(self, name: str, until: float | timedelta | str | datetime) -> None:
+    def sleep(self, name: str, until: float | timedelta | str | datetime, suspend: bool) -> None:
         self._record.sleeps[name] = until
 
-    async def asleep(self, name: str, until: float | timedelta | str | datetime) -> None:
-        self.sleep(name, until)
+    async def asleep(self, name: str, until: float | timedelta | str | datetime, suspend: bool) -> None:
+        self.sleep(name, until, suspend)
 
-    def receive(self, name: str, kind: object, timeout: object) -> Any:
+    def receive(self, name: str, kind: object, timeout: object, suspend: bool) -> Any:
         if name in self._signals:
+            self._received.add(name)
             return self._signals[name]
         error = ConfigError if timeout is None else WaitTimeout
         raise error(f"the job has no signal {name!r}: pass it as fake_job(signals={{{name!r}: …}})")
 
-    async def areceive(self, name: str, kind: object, timeout: object) -> Any:
-        return self.receive(name, kind, timeout)
+    async def areceive(self, name: str, kind: object, timeout: object, suspend: bool) -> Any:
+        return self.receive(name, kind, timeout, suspend)
 
-    def receive_next(self, name: str, kind: object, timeout: object) -> Any:
+    def receive_next(self, name: str, kind: object, timeout: object, suspend: bool) -> Any:
         for value in self._messages.get(name, ()):
             return value
         error = ConfigError if timeout is None else WaitTimeout
         raise error(f"the job has no further message {name!r}: pass them as fake_job(messages={{{name!r}: […]}})")
 
-    async def areceive_next(self, name: str, kind: object, timeout: object) -> Any:
-        return self.receive_next(name, kind, timeout)
+    async def areceive_next(self, name: str, kind: object, timeout: object, suspend: bool) -> Any:
+        return self.receive_next(name, kind, timeout, suspend)
+
+    def wait_any(self, names: Sequence[str], timeout: object, suspend: bool) -> str:
+        names = check_any_names(names)
+        for name in filter(names.__contains__, self._messages):
+            for value in self._messages[name]:
+                self._messages[name] = chain([value], self._messages[name])
+                return name
+        for name in self._signals:
+            if name in names and name not in self._received:
+                return name
+        error = ConfigError if timeout is None else WaitTimeout
+        raise error(f"the job has no unread signal or message {' or '.join(map(repr, names))}: pass one to fake_job")
+
+    async def await_any(self, names: Sequence[str], timeout: object, suspend: bool) -> str:
+        return self.wait_any(names, timeout, suspend)
 
     def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
         self._record.continued = args, kwargs

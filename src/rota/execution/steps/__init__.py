@@ -11,6 +11,7 @@ Each module owns one part of the state:
 - `attempts`: the retries and the timeout of one step.
 - `errors`: the errors of steps, and whether the task has caught them.
 - `waits` and `gathers`: sleeps, signals, messages and gathered jobs.
+- `losers`: the waits that lose a race, whether or not the task cancels them.
 - `continuation`: the messages that the run has got, and what the job keeps when it continues as new.
 - `enclosing`: the per-job resources and contexts around steps, whose rollback would undo their writes.
 - `leftovers`: the warnings for steps and messages that the task leaves open.

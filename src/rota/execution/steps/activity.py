@@ -60,6 +60,8 @@ class Activity:
         """The branches that have made calls, the latest last."""
         self.paused: set[object] = set()
         """The asyncio tasks and threads that are blocked in Rota."""
+        self._entered: dict[object, list[object]] = {}
+        """The context managers that some of those tasks are inside."""
 
     def note_caller(self, flow: object) -> None:
         """Call it from the branch itself. A pool's thread is a branch only while it works for its present future."""
@@ -76,11 +78,27 @@ class Activity:
             yield
         finally:
             self.paused.discard(flow)
+            self._entered.pop(flow, None)
 
     @gc_paused
     def survey(self, waiting: Collection[object], *, whole: bool = False) -> Survey:
         """Look at the branches, of which these wait for Rota. Unless `whole`, stop at the first that is busy."""
         return self._walk(waiting, sys._getframe(1), whole=whole).close()
+
+    @gc_paused
+    def may_call(self) -> bool:
+        """Return whether a branch is busy, and does not merely queue for a semaphore that a branch blocked in Rota holds."""
+        paused = self.paused.copy()
+        for task in (each for each in paused - self._entered.keys() if not is_thread(each)):
+            with suppress(RuntimeError):  # its loop is closed
+                cast(Any, task).get_loop().call_soon_threadsafe(self._note_entered, task, context=Context())
+        held = [each for entered in list(self._entered.values()) for each in entered]
+        return self._walk(paused, sys._getframe(1), whole=False, held=held).close().busy_at is not None
+
+    def _note_entered(self, task: object) -> None:
+        """Runs on the task's loop, because a task shows that only while it is suspended."""
+        if task in self.paused:
+            self._entered[task] = blocking.entered_by(task)
 
     @gc_paused
     def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> set[object]:
@@ -93,8 +111,9 @@ class Activity:
         walk.close()
         return reached
 
-    def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool) -> _Walk:
+    def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool, held: Collection[object] = ()) -> _Walk:
         walk = _Walk(self._attempt, waiting, caller, self._is_leftover)
+        walk.held = held
         for branch in chain([self._attempt.flow], reversed(list(self._callers)), walk.threads(), walk.tasks()):
             walk.visit(branch)
             if walk.survey.busy_at is not None and not whole:
@@ -111,6 +130,8 @@ class _Walk:
         self._is_leftover = is_leftover
         self._caller = caller
         self.survey = Survey()
+        self.held: Collection[object] = ()
+        """The semaphores behind which a branch counts as idle."""
         self._attempt = attempt
         self._package = (getattr(attempt.task.function, "__module__", None) or "").partition(".")[0]
         self._waiting = waiting
@@ -203,6 +224,8 @@ class _Walk:
         if (waiter := each._fut_waiter) is None or waiter.done():
             return None
         self.survey.idle.add(waiter)
+        if (lock := blocking.awaited_lock(frames)) is not None and any(lock is each for each in self.held):
+            return []
         return blocking.joined_by_task(frames) or [waiter]
 
     def _threads_for(self, future: object) -> list[object] | None:

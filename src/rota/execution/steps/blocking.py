@@ -2,6 +2,7 @@
 
 Python has no public API for that. So each function recognises a few forms of waiting for other work, and returns `None` for
 all else. A change in Python or in a library then makes a branch count as busy, which costs time and never a result.
+The libraries named here are those that a release has supported. Add none: a wait under another passes `suspend=True`.
 """
 
 from __future__ import annotations
@@ -9,10 +10,10 @@ from __future__ import annotations
 import gc
 import sys
 import threading
-from collections.abc import Iterator, Sequence, Sized
+from collections.abc import Callable, Iterator, Sequence, Sized
 from contextvars import Context
 from itertools import islice, takewhile
-from types import FrameType, FunctionType, ModuleType
+from types import FrameType, FunctionType, MethodType, ModuleType
 from typing import Any, NoReturn, cast
 
 _POOL = "concurrent.futures.thread"
@@ -51,6 +52,7 @@ _RUNNERS = {
 _TASK_RUNNERS = {("asgiref.sync", "AsyncToSync.main_wrap"): "call_result"}
 _LOOPS = {("asyncio.runners", "Runner.run"): "task", ("asyncio.base_events", "BaseEventLoop.run_until_complete"): "future"}
 """The functions in which a thread runs an event loop until a future is done."""
+_ACQUIRES = {("asyncio.locks", "Semaphore.acquire"): "self", ("asyncio.locks", "Lock.acquire"): "self"}
 _PRIMITIVES = ("asyncio.locks", "asyncio.queues", "anyio.streams.memory", _ANYIO)
 _COLLECTIONS = (list, tuple, set, frozenset, dict)
 _MAX_NEARBY = 100
@@ -67,15 +69,39 @@ def context_of(task: Any) -> Context | None:
 
 def task_frames(task: Any) -> list[FrameType]:
     """Return the frames of a task's coroutines, outermost first."""
-    frames, each = [], task.get_coro()
+    return [frame for _, frame in _coroutines(task)]
+
+
+def runs_only(task: Any, function: Callable[..., object]) -> bool:
+    """Return whether a task was made from a call of this coroutine function."""
+    return getattr(task.get_coro(), "cr_code", None) is function.__code__
+
+
+def is_awaited(task: Any) -> bool:
+    return bool(getattr(task, "_callbacks", True))
+
+
+def awaited_lock(frames: Sequence[FrameType]) -> Any:
+    """Return the semaphore or the lock of asyncio that a task is acquiring, if any."""
+    return _lookup(frames[-1], _ACQUIRES) if frames else None
+
+
+def entered_by(task: Any) -> list[object]:
+    """Return what a suspended task has entered with `async with`, which keeps the bound `__aexit__` in its coroutine."""
+    found = (each for coroutine, frame in _coroutines(task) for each in gc.get_referents(coroutine, frame))
+    return [each.__self__ for each in found if type(each) is MethodType and getattr(each, "__name__", "") == "__aexit__"]
+
+
+def _coroutines(task: Any) -> Iterator[tuple[Any, FrameType]]:
+    each = task.get_coro()
     while True:
         if type(each).__name__ in ("async_generator_asend", "async_generator_athrow", "anext_awaitable"):
             each = next(iter(gc.get_referents(each)), None)
         elif (frame := _first(each, "cr_frame", "gi_frame", "ag_frame")) is not None:
-            frames.append(frame)
+            yield each, frame
             each = _first(each, "cr_await", "gi_yieldfrom", "ag_await")
         else:
-            return frames
+            return
 
 
 def relays(frames: Sequence[FrameType]) -> list[Any]:

@@ -26,6 +26,8 @@ _MAX_LINGER = 600.0
 """Seconds for which steps may run, without any of them ending, before a run that has no timeout ends without them."""
 _MAX_TRANSIT = 5.0
 """Seconds that a pool's thread has to wake up and show whether its new work is the job's."""
+_GRACE = 0.05
+"""Seconds that other branches have to come to their next call before a wait with `suspend=True` ends the run."""
 _MIN_POLL, _MAX_POLL = 0.001, 0.1
 """Seconds between two looks at a busy branch."""
 
@@ -50,6 +52,8 @@ class Branches:
         self._parked: dict[Call, _Parked] = {}
         self._blocked: Counter[Call] = Counter()
         """The parked waits, and the steps around them."""
+        self.last_arrival = run.job.due
+        """Every wait that looks now finds what arrived up to this time."""
         self._moved_at = monotonic()
         self._look_at = math.inf
         self._survey: Survey | None = None
@@ -83,11 +87,29 @@ class Branches:
             self._calls.discard(call)
             self._moved()
 
-    async def park(self, call: Call, suspend: Suspend) -> None:
-        """Block an unfinished wait. Return when it should poll again, or raise when the run ends."""
-        parked, was_concurrent = _Parked(suspend, self._run.now() + suspend.wait), self._replay.is_concurrent
-        self._replay.leave(call)
+    def note_arrival(self, arrival: Micros | None) -> None:
+        """A wait has found a signal or message. The waits that looked before that came may have missed an earlier one."""
         with self._run.lock:
+            if arrival is None or arrival <= self.last_arrival:
+                return
+            self.last_arrival = arrival
+            for call, parked in list(self._parked.items()) if self._run.halt is None else ():
+                if call.waits and not self._is_ending:
+                    self._unpark(call)
+                    self._replay.look(call)
+                    parked.wake()
+            self._wake_first()
+
+    async def park(self, call: Call, suspend: Suspend, last_arrival: Micros | None = None) -> None:
+        """Block an unfinished wait. Return when it should poll again, or raise when the run ends.
+
+        `last_arrival` is that from before the wait looked.
+        """
+        parked, was_concurrent = _Parked(suspend, self._run.now() + suspend.wait), self._replay.is_concurrent
+        with self._run.lock:
+            if last_arrival not in (None, self.last_arrival):
+                return
+            self._replay.leave(call)
             self._parked[call] = parked
             self._blocked.update(_with_outer(call))
             interval = max(_LOOK_INTERVAL, len(self._parked) / 200)
@@ -199,7 +221,7 @@ class Branches:
             for parked in self._parked.values():
                 parked.wake()
             flows: set[Any] = self._raising | {call.flow for call in (*self._parked, *self._suspended)}
-            flows.update(call.flow for call in self._calls if self._run.halt is not None)
+            flows.update(call.flow for call in self._calls if call.waits or self._run.halt is not None)
         for task in flows:
             if hasattr(task, "get_loop") and task is not self._run.attempt.flow and task.get_loop() is running_loop():
                 task.add_done_callback(_read_error)
@@ -246,6 +268,8 @@ class Branches:
         if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
             return left  # for a thread that is in no snapshot
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
+        if any(call.suspends for call in self._parked):
+            return left if (left := since + _GRACE - now) > 0 else None
         if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
             return pause
         earlier, survey = self._survey, run.activity.survey({call.flow for call in self._parked})
@@ -284,9 +308,9 @@ class Branches:
         if survey is None or survey.busy_at is not None or call not in self._parked:
             survey = self._run.activity.survey(waiting | stepping, whole=True)
         self._waiting, self._peers = survey.idle - stepping, self._errors.peers()
-        if survey.busy_at is not None:
+        if survey.busy_at is not None and not any(each.suspends for each in (call, *self._parked)):
             advice = (
-                "put slow work into a step, and end background work before the job waits"
+                "put slow work into a step, and end background work before the job waits, or pass suspend=True to the wait"
                 if call in self._parked
                 else f"call {call.step!r} outside transactions, and in a coroutine with its async form"
             )

@@ -28,6 +28,8 @@ class Continuations:
         """The new arguments, once the task has asked to continue as new."""
         self.received: Counter[str] = Counter()
         """By name, how many messages the task has got."""
+        self.signals: set[str] = set()
+        """The steps whose signal or message the task has got."""
         self._unreceived: dict[str, tuple[str, str]] = {}
         """By step, the wait that has not returned, and the step that gets its signal if the job continues as new."""
 
@@ -44,6 +46,7 @@ class Continuations:
         except WaitTimeout:
             self._unreceived[step] = wait_name(step, tries + 1), wait_name(first)  # where a late signal goes
             raise
+        self.signals.add(step)
         if not self._run.has_ended:
             self._unreceived.pop(step, None)
 

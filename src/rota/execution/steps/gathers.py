@@ -68,6 +68,8 @@ class Gathers:
         listens = fail_fast or gather.timeout is not None
         if listens:
             deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
+        elif name in self._journal.saved:
+            self._waits.renewed(call, deadline, deadline)
         if name not in self._journal.saved:
             gather.enqueued = self._enqueue(call, children, gather.calls)
         is_new = gather.enqueued is not None

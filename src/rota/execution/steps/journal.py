@@ -143,10 +143,10 @@ class Journal:
             return any(read_mark(self.saved[each]).tries >= timeouts for each in marks)
         return self.last_progress() not in (None, name)
 
-    def last_progress(self) -> str | None:
-        """Return the stored name of the latest step or wait."""
+    def last_progress(self, before: str | None = None) -> str | None:
+        """Return the stored name of the latest step or wait. `before` names the latest, to get the one before it."""
         with self._run.lock:
-            return next((each for each in reversed(self.saved) if split_name(each)[1] in _PROGRESS), None)
+            return next((each for each in reversed(self.saved) if split_name(each)[1] in _PROGRESS and each != before), None)
 
     def note_read(self, name: str, links: Iterable[Link]) -> None:
         """Note the links from which the wait with this stored name gets its outcome. They may be newer than the claim."""

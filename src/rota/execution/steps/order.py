@@ -22,6 +22,8 @@ _REPLAY_PAUSE = 0.025
 """Seconds that a thread has to act on a saved outcome before the next is returned. There is no way to detect that."""
 _PAUSE = 0.002
 """The same for a new outcome. Those rarely end together."""
+_HOLD, _HOLD_POLL = 1.0, 0.005
+"""Seconds after the last step for which a forsaken waiter is held, and between its polls."""
 _MAX_YIELDS = 100
 """How often a waiter yields to the job's other coroutines. One may spin for ever, and uvloop hides whether any is ready."""
 
@@ -44,6 +46,8 @@ class Waiter:
     event: str | None = None
     rank: tuple[int, ...] = ()
     """Of those that wait for `Goal.QUIET`, the lowest goes first."""
+    is_forsaken: Callable[[], bool] = bool
+    """Returns whether nothing awaits its outcome. It then lets the others go first, while the task may yet come to it."""
     wake: Callable[[], object] = lambda: None
     yields: int = 0
     since: float = field(default_factory=monotonic)
@@ -161,7 +165,7 @@ class Order:
         if waiter.goal is Goal.REPLAYED and self.is_replayed and self._has_acted:
             return None
         if waiter is not self._next():
-            return _POLL
+            return _HOLD_POLL if waiter.is_forsaken() else _POLL
         if (pause := self._handover(waiter)) is None:
             self._has_acted = True
         return pause
@@ -183,7 +187,11 @@ class Order:
             return next(iter(self._waiters[Goal.REPLAYED].values()))
         if (head := self.head()) is not None:
             return self._waiters[Goal.TURN].get(head)
-        return None if self.looking else min(self._waiters[Goal.QUIET].values(), key=lambda each: each.rank, default=None)
+        ready = (each for each in self._waiters[Goal.QUIET].values() if not self._is_held(each))
+        return None if self.looking else min(ready, key=lambda each: each.rank, default=None)
+
+    def _is_held(self, waiter: Waiter) -> bool:
+        return waiter.is_forsaken() and (self.running > 0 or monotonic() < max(self.moved_at, waiter.since) + _HOLD)
 
     def _handover(self, waiter: Waiter) -> float | None:
         """Let the task act on one outcome before it gets the next, so that those who await both see only the first.

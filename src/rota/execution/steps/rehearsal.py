@@ -195,6 +195,9 @@ class _Waits(Waits):
 
     def _take(self, message: str, stored: str) -> None: ...
 
+    def _record(self, call: Call, name: str | None, *because: Link) -> NoReturn:
+        raise _end()
+
     def listen_until(self, deadline: Micros, reason: str) -> NoReturn:
         raise _end()
 

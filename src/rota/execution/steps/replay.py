@@ -12,13 +12,14 @@ from rota.execution.steps.order import Goal, Order, Waiter
 from rota.execution.steps.run import Call, Run
 from rota.model import NewJob
 from rota.model.step_advice import mismatch, mismatch_warning, retry_from
-from rota.rules.replay import FailedTry, Mark, Position, began
+from rota.rules.replay import FailedTry, Mark, Position, Renewal, began
 from rota.rules.steps import split_name
 
 _BASE_TIMEOUT = 4.0
 """Seconds that a replay waits for a saved step that the task has not called, besides the time that earlier runs took."""
 _MAX_EXTRA_TIMEOUT = 60.0
 _MAX_LISTED = 5
+_LOADING_POLL = 0.001
 
 
 class Replay:
@@ -29,6 +30,8 @@ class Replay:
         self._journal = journal
         self._strict = strict
         self._orders: dict[str, Order] = {}
+        self.loading: set[Call] = set()
+        """The calls that wait for the saved steps to be read."""
         self._saw_other_flow = False
         self._began: dict[str, str | None] = {}
         """The `began` events that no mark holds yet."""
@@ -121,6 +124,10 @@ class Replay:
         """Note that a wait is checking whether it has finished. `quiet` or `leave` ends that."""
         with self._run.lock:
             self._order(call.scope).looking.add(call)
+
+    def is_superseded(self, call: Call) -> bool:
+        """Return whether an earlier run cancelled this call of a wait, and called that again."""
+        return call.cancellations < self._journal.replay_state.renewals.get(call.stored, Renewal()).cancellations
 
     def keep_order(self, call: Call, stored: str) -> None:
         """Record that a wait that began alone is now concurrent with other steps, so that its end is ordered too."""
@@ -243,9 +250,9 @@ class Replay:
             if goal is Goal.REPLAYED and not self.is_concurrent:
                 self.check_skipped(call.scope, what)
             return
-        # A signal or a gather has no time of its own, but made the job due unless a deadline did.
-        rank = (self._run.job.due, 1) if call.over_at is None else (call.over_at, 0)
-        waiter = Waiter(goal, call.flow, call.event if goal is Goal.TURN else None, rank)
+        waiter = Waiter(goal, call.flow, call.event if goal is Goal.TURN else None, self._rank(call))
+        if not call.may_settle:
+            waiter.is_forsaken = call.is_forsaken
         with self._run.lock:
             order = self._order(call.scope)
 
@@ -255,6 +262,8 @@ class Replay:
             if goal is not Goal.REPLAYED and call in order.looking:
                 order.looking.remove(call)
                 order.wake()
+            if goal is not Goal.REPLAYED and self.loading:  # the task could cancel such a call before the replay has seen it
+                return _LOADING_POLL
             return self._pause(order, waiter, call, what)
 
         try:
@@ -262,6 +271,12 @@ class Replay:
         finally:
             with self._run.lock:
                 order.remove(waiter)
+
+    def _rank(self, call: Call) -> tuple[int, int]:
+        """Return when a wait was over. A gather has no time of its own, but made the job due unless something else did."""
+        if call.over_at is not None:
+            return call.over_at, 0
+        return (self._run.job.due, 2) if call.arrival is None else (call.arrival, 1)
 
     def _pause(self, order: Order, waiter: Waiter, call: Call, what: str) -> float | None:
         """Like `Order.pause`. At the deadline, skip the steps that the task has not called."""

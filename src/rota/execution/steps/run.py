@@ -103,6 +103,18 @@ class Call:
     """Whether it has returned or raised."""
     over_at: Micros | None = None
     """For a sleep or a timeout that is over, its deadline."""
+    arrival: Micros | None = None
+    """For a wait whose signal or message has come, when that did."""
+    stored: str = ""
+    """For a wait, the stored name of its beginning."""
+    cancellations: int = 0
+    """How many earlier calls of that wait the task has cancelled in this run."""
+    may_settle: bool = True
+    """Whether the wait may store its outcome. In a race, only the winner does."""
+    suspends: bool = False
+    """Whether the wait suspends the job although a branch is busy outside steps."""
+    is_forsaken: Callable[[], bool] = bool
+    """Returns whether the wait has lost a race, and nothing awaits the message that it would take."""
     arguments: StepArguments | None = None
     """Those for a step's function, with their digest from before that could change them."""
     has_attempts: bool = False
@@ -186,7 +198,7 @@ class Run:
     def expects_call(self, since: float) -> bool:
         """Return whether a busy branch may yet make the call for which the run has waited since this time."""
         with self.lock:
-            return self.is_patient(since) and self.activity.survey(self.activity.paused.copy()).busy_at is not None
+            return self.is_patient(since) and self.activity.may_call()
 
     def now(self) -> Micros:
         """The job was due, so the store's clock has passed that time even if this machine's has not."""

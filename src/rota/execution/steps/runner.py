@@ -29,16 +29,17 @@ from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, i
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import log_unread, warn_of_open_steps, warn_of_taken
+from rota.execution.steps.losers import Losers
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
 from rota.execution.steps.values import NewStep, decode_value, result_codec
-from rota.execution.steps.waits import SignalTimeout, Waits
+from rota.execution.steps.waits import InheritedTimeout, Ready, SignalTimeout, Waits
 from rota.model import AFTER, State
 from rota.model.control import Halt, Suspend
 from rota.model.workflows import Continuation
-from rota.rules.messages import check_message_name, message_step
-from rota.rules.options import check_name
+from rota.rules.messages import any_label, check_any_names, check_message_name, inbox_name, message_step
+from rota.rules.options import check_flag, check_name
 from rota.rules.replay import TOP, FailedTry, StoredError
 from rota.rules.steps import wait_name
 from rota.tasks.parents import Parent
@@ -71,7 +72,9 @@ class Steps:
         self._used: set[str] = set()
         self._replayed_in_block: set[str] = set()
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
-        self._loading: set[Call] = set()
+        self._losers = Losers(run, self._journal)
+        self._choices: Counter[str] = Counter()
+        """By `any_label`, how often `wait_any` has returned."""
         self._numbers: Counter[str] = Counter()
         self._has_waited = self._has_returned = False
 
@@ -151,47 +154,85 @@ class Steps:
                 await self._replay.turn(call)
                 raise
 
-    def sleep(self, name: str, until: Duration | datetime) -> None:
-        run_to_end(self._wait(name, name, lambda call: self._waits.sleep(call, until), blocking=True))
+    def sleep(self, name: str, until: Duration | datetime, suspend: bool) -> None:
+        run_to_end(self._wait(name, name, partial(self._waits.sleep, until=until), suspend, blocking=True))
 
-    async def asleep(self, name: str, until: Duration | datetime) -> None:
-        await self._wait(name, name, lambda call: self._waits.sleep(call, until))
+    async def asleep(self, name: str, until: Duration | datetime, suspend: bool) -> None:
+        await self._wait(name, name, partial(self._waits.sleep, until=until), suspend)
 
-    def gather(self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool) -> list[Any]:
-        look = partial(self._gathers.gather, gather=Gather(task, calls, timeout, fail_fast))
-        return run_to_end(self._wait(name, name, look, blocking=True))
-
-    async def agather(
-        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool
+    def gather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
     ) -> list[Any]:
         look = partial(self._gathers.gather, gather=Gather(task, calls, timeout, fail_fast))
-        return await self._wait(name, name, look, runs_task_code=True)
+        return run_to_end(self._wait(name, name, look, suspend, blocking=True))
 
-    def receive(self, name: str, kind: object, timeout: Timeout) -> Any:
-        return run_to_end(self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout), blocking=True))
+    async def agather(
+        self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
+    ) -> list[Any]:
+        look = partial(self._gathers.gather, gather=Gather(task, calls, timeout, fail_fast))
+        return await self._wait(name, name, look, suspend, runs_task_code=True)
 
-    async def areceive(self, name: str, kind: object, timeout: Timeout) -> Any:
-        return await self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout))
+    def receive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
+        look = partial(self._waits.receive, kind=kind, timeout=timeout)
+        return run_to_end(self._receive(name, name, look, suspend, blocking=True))
 
-    def receive_next(self, name: str, kind: object, timeout: Timeout) -> Any:
-        return run_to_end(self._receive_next(name, kind, timeout, blocking=True))
+    async def areceive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
+        return await self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout), suspend)
 
-    async def areceive_next(self, name: str, kind: object, timeout: Timeout) -> Any:
-        return await self._receive_next(name, kind, timeout, blocking=False)
+    def receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
+        return run_to_end(self._receive_next(name, kind, timeout, suspend, blocking=True))
 
-    async def _receive_next(self, name: str, kind: object, timeout: Timeout, *, blocking: bool) -> Any:
+    async def areceive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
+        return await self._receive_next(name, kind, timeout, suspend, blocking=False)
+
+    def wait_any(self, names: Sequence[str], timeout: Timeout, suspend: bool) -> str:
+        return run_to_end(self._wait_any(names, timeout, suspend, blocking=True))
+
+    async def await_any(self, names: Sequence[str], timeout: Timeout, suspend: bool) -> str:
+        return await self._wait_any(names, timeout, suspend, blocking=False)
+
+    async def _wait_any(self, names: Sequence[str], timeout: Timeout, suspend: bool, *, blocking: bool) -> str:
+        label = any_label(names := check_any_names(names))
+        self._check_outside_steps("wait_any", "a replay would skip it and lose count of its calls")
+        step = message_step(label, self._choices[label] + 1)
+
+        def look(call: Call) -> str:
+            return self._waits.wait_any(call, self._sources(names), list(names), timeout)
+
+        while True:
+            with suppress(InheritedTimeout):
+                name = await self._wait(step, wait_name(step, self.errors.tries[step]), look, suspend, blocking=blocking)
+                self._choices[label] += 1
+                return name
+
+    def _sources(self, names: Sequence[str]) -> dict[str, str]:
+        """Return these names by each stored name under which `receive` or `receive_next` would find its value."""
+        sources: dict[str, str] = {}
+        tries = self.errors.tries
+        for name in names:
+            step = self._continuations.next_step(name)
+            sources |= {wait_name(step, tries[step]): name, inbox_name(name): name}
+            if name not in self._continuations.signals and not self._waits.returned_around(name, tries[name]):
+                sources[wait_name(name, tries[name])] = name
+        return sources
+
+    async def _receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool, *, blocking: bool) -> Any:
         name = check_message_name(name)
         self._check_outside_steps("receive_next", "a replay would skip it and get that message again")
         look = partial(self._waits.receive, kind=kind, timeout=timeout, message=name)
-        value = await self._receive(self._continuations.next_step(name), message_step(name, 1), look, blocking=blocking)
+        step = self._continuations.next_step(name)
+        value = await self._receive(step, message_step(name, 1), look, suspend, blocking=blocking)
         self._continuations.received[name] += 1
         return value
 
-    async def _receive(self, name: str, first: str, look: Callable[[Call], Any], *, blocking: bool = False) -> Any:
+    async def _receive(
+        self, name: str, first: str, look: Callable[[Call], Any], suspend: bool, *, blocking: bool = False
+    ) -> Any:
         """`first` is the step that gets its signal if the job continues as new before the task has got that."""
-        tries = self.errors.tries[check_name("step", name)]
-        with self._continuations.receiving(name, tries, first):
-            return await self._wait(name, wait_name(name, tries), look, blocking=blocking)
+        while True:
+            tries = self.errors.tries[check_name("step", name)]
+            with suppress(InheritedTimeout), self._continuations.receiving(name, tries, first):
+                return await self._wait(name, wait_name(name, tries), look, suspend, blocking=blocking)
 
     def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
         if (halt := self.halt) is not None:
@@ -336,12 +377,12 @@ class Steps:
         """
         run, journal = self._run, self._journal
         await self._branches.admit(call)
-        if not journal.is_loaded or self._loading:  # no call may overtake one that is still waiting for the read
-            self._loading.add(call)
+        if not journal.is_loaded or self._replay.loading:  # no call may overtake one that is still waiting for the read
+            self._replay.loading.add(call)
             try:
                 await run.io(call, journal.load)
             finally:
-                self._loading.remove(call)
+                self._replay.loading.remove(call)
         if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
@@ -360,7 +401,7 @@ class Steps:
         error = await self._arrive(call, lambda: (self._journal.value(call.step) or (None,))[0], locked=locked)
         if error is not None and error.error.cancelled:
             self._arguments.check(call, error)
-            await self._await_cancellation(call, error)
+            await self._await_cancellation(call, error.error.seconds)
         if (saved := error or self._journal.value(call.step)) is not None:
             if error is None and call.step in self._journal.postponed:
                 self._run.fail_for_repeat(call.step)
@@ -408,9 +449,9 @@ class Steps:
                 if not is_cancellation(error) or self._run.halt is not None or self._run.attempt.must_stop():
                     raise
 
-    async def _await_cancellation(self, call: Call, stored: StoredError) -> None:
-        """Replay a step that the task cancelled: wait until it does so again. Return if that does not come."""
-        left, since = self._replay.timeout + stored.error.seconds, monotonic()
+    async def _await_cancellation(self, call: Call, seconds: float = 0.0) -> None:
+        """Replay a call that the task cancelled: wait until it does so again. Return if that does not come."""
+        left, since = self._replay.timeout + seconds, monotonic()
         with self._run.activity.pausing(call.flow):
             while not (call.blocking or self._run.attempt.must_stop()) and (left > 0 or self._run.expects_call(since)):
                 began = monotonic()
@@ -441,16 +482,30 @@ class Steps:
         return new.value
 
     async def _wait(
-        self, name: str, stored: str, look: Callable[[Call], T], *, blocking: bool = False, runs_task_code: bool = False
+        self,
+        name: str,
+        stored: str,
+        look: Callable[[Call], T],
+        suspend: bool,
+        *,
+        blocking: bool = False,
+        runs_task_code: bool = False,
     ) -> T:
         """Return the outcome of a sleep, gather or signal, or suspend the job. `stored` is the name of its beginning."""
         run, replay = self._run, self._replay
+        await self._losers.make_way(check_name("step", name), blocking=blocking)
         with self._using(name, blocking=blocking, waits=True) as call:
+            call.stored, call.suspends = stored, check_flag("suspend", suspend)
+            self._losers.enter(call)
             self._branches.check_may_wait(call, is_new=stored not in self._journal.saved)
             self._replayed_in_block.clear()
             races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.flow)
             saved_turn = replay.turn if races else self._saved_turn  # the loser of a race of signals may be received again
-            if (error := await self._arrive(call, lambda: stored if stored in self._journal.saved else None)) is not None:
+            error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
+            if call.event is not None and replay.is_superseded(call):  # the outcome is that of a later call
+                await self._await_cancellation(call)
+            call.may_settle = not races or call.event is not None
+            if error is not None:
                 await saved_turn(call)
                 self._raise_again(call, error)
             if stored not in self._journal.saved:
@@ -475,19 +530,31 @@ class Steps:
                 replay.ended(call)
                 await run.io(call, self._journal.flush)
                 await replay.turn(call)
+                self._losers.warn_if_forsaken(call)
             return value
 
     async def _look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
         """Return the outcome of a wait, which stays pending while other branches run."""
         while True:
+            last_arrival, suspend = self._branches.last_arrival, None
             try:
-                return await look()
+                value = await look()
+            except Ready:
+                pass
             except Suspend as error:
                 if error.__cause__ is not None or not self._may_park(call):
                     raise
                 suspend = error
-            self._replay.keep_order(call, stored)
-            await self._branches.park(call, suspend)
+            else:
+                self._branches.note_arrival(call.arrival)
+                return value
+            if suspend is None:
+                self._branches.note_arrival(call.arrival)
+                await self._replay.quiet(call)
+                call.may_settle = True
+            else:
+                self._replay.keep_order(call, stored)
+                await self._branches.park(call, suspend, last_arrival)
             self._replay.look(call)
 
     def _may_park(self, call: Call) -> bool:
@@ -511,12 +578,14 @@ class Steps:
             self._used.add(name)
             self._branches.enter(call)
             self._has_waited |= waits
+        cancelled = False
         try:
             if self._has_returned or (run.attempt.ended is not None and not run.has_ended and not run.attempt.interrupted):
                 warn_of_open_steps(self._journal, [call])
             yield call
         except BaseException as error:
             self._used.discard(name)
+            cancelled = is_cancellation(error)
             if isinstance(error, Suspend):
                 self._branches.suspend(call, error)
             if isinstance(error, Suspend | Halt):
@@ -524,9 +593,10 @@ class Steps:
             outer = call.outer
             while outer is not None and isinstance(error, Suspend | Halt):
                 outer.halted, outer = True, outer.outer
-            self._replay.leave(call, may_return=waits and is_cancellation(error))
+            self._replay.leave(call, may_return=waits and cancelled)
             raise
         finally:
+            self._losers.leave(call, cancelled=cancelled)
             self._branches.leave(call)
         self._replay.leave(call)
         if name in self._journal.postponed:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
-from typing import Any, cast
+from typing import Any, NoReturn, cast
 
 import msgspec
 
@@ -21,9 +21,10 @@ from rota.model import NEVER, Link, State
 from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.rules.messages import MESSAGE, inbox_name
-from rota.rules.replay import ended
+from rota.rules.replay import Mark, Renewal, ended
 from rota.rules.steps import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
 from rota.rules.times import time_or_duration
+from rota.rules.waits import AnyWait
 from rota.stores.base import ExtendedStore, WorkflowStore
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
@@ -42,6 +43,14 @@ class SignalTimeout(WaitTimeout, Abandon):
     __module__ = "rota.execution.steps"  # stored failures have this path
 
 
+class InheritedTimeout(SignalTimeout):
+    """A cancelled call had stored its timeout. That uses up a try of the wait, but the task does not get it."""
+
+
+class Ready(Exception):
+    """A wait is over, but may not store its outcome before it has won its race."""
+
+
 class Waits:
     """The sleeps and signals of a run."""
 
@@ -50,14 +59,16 @@ class Waits:
         self._journal = journal
         self._replay = replay
         self._spins: Counter[str] = Counter()
+        self._chosen: tuple[str, str] | None = None
+        """The name that `wait_any` has last returned, and the stored name of that wait."""
 
     def sleep(self, call: Call, until: Duration | datetime) -> None:
         now, until = self._run.now(), time_or_duration(until, "until")
         wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
         if call.step in self._journal.saved:
-            wake = self._journal.fields(call.step, "until", "sleep")["until"]
+            wake = self.renewed(call, self._journal.fields(call.step, "until", "sleep")["until"], wake)
         else:
-            self._save(call, call.step, {"until": wake})
+            self._save(call, call.step, {"until": wake}, wake)
         if wake > now and not self._run.client.app.eager:
             raise Suspend(max(wake - now, MIN_SLEEP), f"sleeps in the step {call.step!r}")
         call.over_at = wake
@@ -68,37 +79,86 @@ class Waits:
         noun = "signal" if message is None else "message"
         what = f"the {noun} {name!r}"
         decode, deadline, store = self._decoder(what, kind), self.deadline(timeout), run.signal_store()
-        if run.client.app.eager and deadline == NEVER and not (message is not None and self._has_message(store, message)):
+        if run.client.app.eager and deadline == NEVER and not (message is not None and self._first_message(store, message)):
             raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
         if call.tries and stored not in self._journal.saved:
             self._check_may_wait_again(call, deadline)
         with suspended_if_unavailable():
             signal = read_signal(store, run.job.id, stored)
-            inbox = message if signal is None and message is not None and self._has_message(store, message) else None
-            if signal is None and inbox is None:
+            unread = self._first_message(store, message) if signal is None and message is not None else None
+            if signal is None and unread is None:
                 self._expect(name, kind)
+                self._check_chosen_kind(call, message)
             deadline = self.begin(call, stored, deadline, is_message=message is not None)
-            if inbox is not None:
-                self._take(inbox, stored)
+            if unread is not None and message is not None:
+                self._settle(call, arrival=unread.arrival)
+                self._take(message, stored)
                 signal = read_signal(store, run.job.id, stored)
             if signal is None:
                 self.listen_until(deadline, f"waits for {what}")
-                self._time_out(name, stored)
+                self._settle(call, over_at=deadline)
+                self._record(call, None)
                 signal = read_signal(store, run.job.id, stored)
         if signal is None:  # a fresh retry has dropped it
             run.lose()
         self._journal.note_read(stored, [signal])
         if signal.result is None:
-            call.over_at = deadline
-            raise SignalTimeout(f"{what} did not come in time")
+            self._raise_timeout(call, deadline, f"{what} did not come in time")
+        call.over_at, call.arrival = None, signal.arrival
         try:
             return decode(signal.result)
         except ArgumentsError as error:
             if self._journal.went_on_after(stored):  # it was valid, and the job may have acted on it
                 run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
-            self._journal.add(wait_mark(stored, REJECTED), "null")
+            for wait in (stored, *self._deciding_wait(stored, message or name)):
+                self._journal.add(wait_mark(wait, REJECTED), "null")
             self._journal.flush()
             run.abandon(f"{error}; retry the job, which drops this {noun}, and send it again")
+
+    def wait_any(self, call: Call, sources: Mapping[str, str], names: list[str], timeout: Timeout) -> str:
+        """Return the name that arrived first, or raise `SignalTimeout`.
+
+        `sources` has the names that count, by the stored names under which their next signal or message may lie.
+        """
+        run, stored, what = self._run, call.stored, " or ".join(map(repr, names))
+        deadline, store, is_new = self.deadline(timeout), run.signal_store(), stored not in self._journal.saved
+        if not run.client.app.eager:
+            extended(run.client.app.store, needs="first_links")
+        if call.tries and is_new:
+            self._check_may_wait_again(call, deadline)
+        with suspended_if_unavailable():
+            decision = None if is_new else read_signal(store, run.job.id, stored)
+            is_ranked = decision is None or (call.event is None and self._replay.is_concurrent)
+            first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources))) if is_ranked else None
+            arrival = 0 if first is None else first.arrival or 0
+            if run.client.app.eager and deadline == NEVER and first is None:
+                raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
+            if not isinstance(timeout, datetime):  # what is there when the wait begins is in time, whatever the clocks say
+                deadline = max(deadline, arrival)
+            if is_new:
+                self._check_progress(first)
+                store.require(SIGNALS)
+                self._save(call, stored, AnyWait(names, deadline), deadline)
+            else:
+                deadline = self.renewed(call, msgspec.json.decode(self._journal.saved[stored], type=AnyWait).until, deadline)
+            if decision is None:
+                if first is not None and arrival <= deadline:
+                    self._settle(call, arrival=first.arrival)
+                    self._record(call, sources[first.name], first)
+                else:
+                    if first is None:
+                        self.listen_until(deadline, f"waits for {what}")
+                    self._settle(call, over_at=deadline)
+                    self._record(call, None)
+                decision = read_signal(store, run.job.id, stored)
+        if decision is None:  # a fresh retry has dropped it
+            run.lose()
+        self._journal.note_read(stored, [decision])
+        if decision.result is None:
+            self._raise_timeout(call, deadline, f"no signal or message {what} came in time")
+        call.over_at, call.arrival = None, None if first is None else first.arrival
+        self._chosen = msgspec.json.decode(decision.result, type=str), stored
+        return self._chosen[0]
 
     def deadline(self, timeout: Timeout) -> Micros:
         if isinstance(timeout := time_or_duration(timeout, "timeout"), datetime):
@@ -108,11 +168,29 @@ class Waits:
     def begin(self, call: Call, name: str, deadline: Micros, *, is_message: bool = False) -> Micros:
         """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
         if name in self._journal.saved:
-            return self._journal.fields(name, "until", "wait")["until"]
+            return self.renewed(call, self._journal.fields(name, "until", "wait")["until"], deadline)
         with suspended_if_unavailable():
             self._run.signal_store().require(SIGNALS)
-        self._save(call, name, {"until": deadline, MESSAGE: 1} if is_message else {"until": deadline})
+        self._save(call, name, {"until": deadline, MESSAGE: 1} if is_message else {"until": deadline}, deadline)
         return deadline
+
+    def renewed(self, call: Call, first: Micros, own: Micros) -> Micros:
+        """Return the deadline of a saved wait, given that of its `first` call. A call after a cancelled one saves its `own`.
+
+        The cancelled calls also get the latest deadline. A replay cancels them again before any outcome is due.
+        """
+        latest = self._journal.replay_state.renewals.get(call.stored, Renewal(0, first))
+        if call.cancellations <= latest.cancellations or call.event is not None or self._journal.went_on_after(call.stored):
+            return latest.until
+        self._run.check_not_stopped()
+        self._renew(call, own)
+        self._journal.flush()
+        return own
+
+    def returned_around(self, step: str, tries: int) -> str | None:
+        """Return the step inside which this wait was called, if that has returned."""
+        outer = split_name(self._journal.replay_state.inside.get(ended(step, tries), ""))[0]
+        return outer if outer and self._journal.value(outer) else None
 
     def listen_until(self, deadline: Micros, reason: str) -> None:
         """Suspend the job unless the deadline has passed."""
@@ -126,8 +204,7 @@ class Waits:
         if previous not in journal.saved:
             advice = f"give each step its own name, or {retry_from(name)}"
             run.abandon(mismatch(f"the saved error of {name!r} belongs to no wait", advice))
-        outer = split_name(journal.replay_state.inside.get(ended(name, call.tries - 1), ""))[0]
-        if outer and journal.value(outer):  # a replay skips that wait, and would take this one for it
+        if outer := self.returned_around(name, call.tries - 1):  # a replay skips that wait, and would take this one for it
             run.abandon(
                 f"the wait for the signal {name!r} timed out inside the step {outer!r}, which has returned: to wait again, "
                 "call receive outside steps"
@@ -138,15 +215,59 @@ class Waits:
             advice = "use rota.testing.fresh_store(app)" if run.client.app.eager else "pass a timeout that lies in the future"
             run.abandon(f"the wait for the signal {name!r} timed out at once {MAX_SPINS:,} times: end the loop, or {advice}")
 
-    def _save(self, call: Call, name: str, fields: dict[str, int]) -> None:
+    def _check_progress(self, first: Link | None) -> None:
+        """Fail a job that calls `wait_any` in a loop and never receives what that has found."""
+        repeats = first is not None and self._chosen is not None and self._journal.last_progress() == self._chosen[1]
+        self._spins[""] = self._spins[""] + 1 if repeats else 0
+        if self._chosen is not None and self._spins[""] >= MAX_SPINS:
+            self._run.abandon(
+                f"wait_any returned {self._chosen[0]!r} {MAX_SPINS:,} times in a row, because it takes nothing: call receive "
+                "or receive_next for the name that it returns"
+            )
+
+    def _check_chosen_kind(self, call: Call, message: str | None) -> None:
+        """Warn if the task is about to wait for a message although `wait_any` has found a signal, or the other way round."""
+        if self._chosen is None or self._chosen[0] != (name := message or call.step) or call.stored in self._journal.saved:
+            return
+        found, asked, other = ("signal", "message", wait_name(name)) if message else ("message", "signal", inbox_name(name))
+        if self._journal.last_progress() == self._chosen[1] and self._run.signal_store().links(self._run.job.id, 1, other):
+            self._journal.warn(
+                f"wait_any found the {found} {name!r}, but the task now waits for a {asked} of that name: receive reads "
+                "what signal sends, and receive_next what post sends"
+            )
+
+    def _deciding_wait(self, stored: str, name: str) -> list[str]:
+        """Return the `wait_any` that led straight to this wait, if any. It must decide anew once the value is dropped."""
+        if self._chosen is None or self._chosen[0] != name or self._replay.is_concurrent:
+            return []
+        return [self._chosen[1]] if self._journal.last_progress(before=stored) == self._chosen[1] else []
+
+    def _settle(self, call: Call, *, over_at: Micros | None = None, arrival: Micros | None = None) -> None:
+        call.over_at, call.arrival = over_at, arrival
+        if not call.may_settle:
+            raise Ready
+
+    def _raise_timeout(self, call: Call, deadline: Micros, message: str) -> NoReturn:
+        is_inherited = call.cancellations and call.over_at is None and deadline > self._run.now()
+        call.over_at, call.arrival = min(deadline, self._run.now()) if is_inherited else deadline, None
+        raise InheritedTimeout(f"a cancelled wait for {call.step!r} timed out") if is_inherited else SignalTimeout(message)
+
+    def _renew(self, call: Call, deadline: Micros) -> None:
+        with self._run.lock:
+            renewal = self._journal.replay_state.renewals[call.stored] = Renewal(call.cancellations, deadline)
+            self._journal.mark("", Mark(renewals={call.stored: renewal}))
+
+    def _save(self, call: Call, name: str, fields: object, deadline: Micros) -> None:
         self._run.check_not_stopped()
+        if call.cancellations or call.stored in self._journal.replay_state.renewals:  # a manual retry leaves those
+            self._renew(call, deadline)
         self._replay.add(call, name, msgspec.json.encode(fields).decode())
         self._journal.flush()
 
-    def _has_message(self, store: WorkflowStore, message: str) -> bool:
+    def _first_message(self, store: WorkflowStore, message: str) -> Link | None:
         if not self._run.client.app.eager:
             extended(self._run.client.app.store, needs="take_message")
-        return bool(store.links(self._run.job.id, 1, inbox_name(message)))
+        return next(iter(store.links(self._run.job.id, 1, inbox_name(message))), None)
 
     def _take(self, message: str, stored: str) -> None:
         """Make the oldest unread message the signal of this wait. A wait that the task has abandoned takes none."""
@@ -174,15 +295,22 @@ class Waits:
             self._journal.add(stored_name(name, EXPECTS, number), text)
             self._journal.flush()
 
-    def _time_out(self, name: str, stored: str) -> None:
-        """Store the timeout instead of the signal, unless the signal arrived first."""
+    def _record(self, call: Call, name: str | None, *because: Link) -> None:
+        """Store the name that `wait_any` has found, or else a timeout, unless the wait has an outcome by now."""
         self._run.check_not_stopped()
-        link = Link(self._run.job.id, stored, 1, outcome=State.CANCELLED)
+        outcome, result = (State.CANCELLED, None) if name is None else (State.SUCCEEDED, msgspec.json.encode(name).decode())
+        link = Link(self._run.job.id, call.stored, 1, outcome=outcome, result=result)
         try:
             held = self._run.read_set.write(
-                None, lambda store, known: store.append_links(*self._run.claim, known, [link], True)
+                None, lambda store, known: store.append_links(*self._run.claim, [*known, *because], [link], True)
             )
         except Locked:
-            raise Suspend(SECOND, f"an open transaction has sent the signal {name!r}", listens=True) from None
+            raise Suspend(SECOND, f"an open transaction has sent the signal {call.step!r}", listens=True) from None
         if not held:
             self._run.lose()
+
+
+def _earliest(links: Iterable[Link]) -> Link | None:
+    """A link without an arrival was sent by an earlier release."""
+    sent = (link for link in links if link.outcome is State.SUCCEEDED)
+    return min(sent, key=lambda link: (link.arrival or 0, link.name), default=None)

@@ -18,7 +18,7 @@ from rota.model.workflows import Appended, Delivery, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused, uncounted
 from rota.rules.messages import message_refused
 from rota.rules.steps import INBOX, POSTED, STREAM, split_name
-from rota.rules.waits import signal_wait
+from rota.rules.waits import signal_waits_of
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.insert import SECONDS_PER_JOB, transaction
 from rota.stores.redis.records import canonical_id, compact_id, encode_job, known
@@ -306,9 +306,10 @@ def signal_waits(client: Client, limit: int) -> list[SignalWait]:
         return []
     ids, complete = _scheduled_ids(client, max(limit, _MAX_EXAMINED))
     waits = [
-        signal_wait(canonical_id(id), task, queue, name, text, since, due)
+        wait
         for batch in batched(dict.fromkeys(ids))
         for id, task, queue, name, text, since, due in _waits(client.run("signal_waits", batch)) or ()
+        for wait in signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
     ]
     waits.sort(key=attrgetter("since", "job", "signal"))
     return waits[:limit] if complete else PartialWaits(waits[:limit])

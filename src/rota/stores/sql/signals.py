@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import starmap
 
 from rota._utils.clock import Micros
 from rota.model import Link, State
@@ -11,7 +10,7 @@ from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.steps import ERROR, REJECTED, SIGNAL, stored_name, wait_mark
-from rota.rules.waits import signal_wait
+from rota.rules.waits import signal_waits_of
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.sql.database import Run
 from rota.stores.sql.rows import as_json
@@ -81,4 +80,4 @@ def waits_steps(limit: int) -> Steps[list[SignalWait]]:
     if not (jobs and links):
         return []
     rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", {"signal": stored_name("", SIGNAL), "limit": limit}
-    return list(starmap(signal_wait, rows))
+    return [wait for row in rows for wait in signal_waits_of(*row)][:limit]

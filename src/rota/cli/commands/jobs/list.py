@@ -369,9 +369,9 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
             continue
         if step.jobs is not None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
-        elif step.receives and step.value is None:
+        elif step.listens and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
-            lines.append(f"{step.name}: {step.kind} {step.error or waits + expects}")
+            lines.append(f"{step.name}: {step.kind if step.receives else 'signal or message'} {step.error or waits + expects}")
         elif step.kind == "attempt":
             then = "" if step.until is None else f", retry at {iso_timestamp(step.until)}"
             lines.append(f"{step.name}: attempt {step.attempt} failed{then}: {step.error}")

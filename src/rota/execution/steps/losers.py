@@ -1,0 +1,68 @@
+"""The waits that lose a race of asyncio tasks: those that the task cancels, and those that it leaves running."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import partial
+
+from rota.execution.steps import blocking
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.run import Call, Run
+from rota.tasks.steps import StepMethods
+
+_POLL = 0.001
+
+
+class Losers:
+    """Thread-safe."""
+
+    def __init__(self, run: Run, journal: Journal) -> None:
+        self._run = run
+        self._journal = journal
+        self._waits: dict[str, Call] = {}
+        """The waits in progress, by step."""
+        self._cancellations: Counter[str] = Counter()
+        self._watched: set[Call] = set()
+        """The waits for messages that are a whole asyncio task, so that only whoever awaits the task can get the message."""
+        self._overtaken: set[Call] = set()
+        """Those of them that were being awaited when another call ended."""
+
+    async def make_way(self, step: str, *, blocking: bool) -> None:
+        """Return when no earlier wait of this step is in progress. A cancelled one ends in the next turn of its loop."""
+        if (earlier := self._waits.get(step)) is None:
+            return
+        if blocking or earlier.in_thread or not earlier.flow.cancelling():  # type: ignore[attr-defined]
+            self._run.abandon(
+                f"{self._run.job.task} uses the step name {step!r} twice, while its first wait is still pending: give "
+                "each wait its own name, cancel the loser of a race, or use wait_any"
+            )
+        await self._run.pause_while(Call(step, None, blocking), lambda _wake: None if earlier.is_over else _POLL)
+
+    def enter(self, call: Call) -> None:
+        with self._run.lock:
+            self._waits[call.step], call.cancellations = call, self._cancellations[call.stored]
+            if not call.in_thread and blocking.runs_only(call.flow, StepMethods.areceive_next):
+                self._watched.add(call)
+                call.is_forsaken = partial(self._is_forsaken, call)
+
+    def leave(self, call: Call, *, cancelled: bool) -> None:
+        """Call it at the end of every step and wait."""
+        with self._run.lock:
+            if call.waits and self._waits.get(call.step) is call:
+                del self._waits[call.step]
+                self._cancellations[call.stored] += cancelled
+                self._watched.discard(call)
+                self._overtaken.discard(call)
+                call.is_forsaken = bool
+            self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
+
+    def warn_if_forsaken(self, call: Call) -> None:
+        """Call it when a wait returns a new outcome."""
+        if call.is_forsaken():
+            self._journal.warn(
+                f"the wait {call.step!r} lost a race, was not cancelled, and took a message that nothing awaits: cancel the "
+                "loser, or use wait_any"
+            )
+
+    def _is_forsaken(self, call: Call) -> bool:
+        return call in self._overtaken and not blocking.is_awaited(call.flow)

@@ -1,0 +1,224 @@
+"""Races of asyncio tasks go by arrival, and their losers take nothing and leave nothing behind."""
+
+import asyncio
+import threading
+import time
+from contextlib import suppress
+from datetime import timedelta
+
+import pytest
+
+from rota import Rota, WaitTimeout, current_job
+from rota.execution.steps import order
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.waits import Waits
+from rota.testing import Clock, drain_through, rehearse
+
+
+@pytest.fixture
+def app(store_url):
+    with Rota(store_url, clock=Clock(), strict_steps="arguments") as app:
+        yield app
+
+
+async def race(*calls, cancel=True):
+    """Return the index of the winner, and the tasks."""
+    tasks = [asyncio.create_task(call) for call in calls]
+    [done], rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    for loser in rest if cancel else ():
+        loser.cancel()
+    return tasks.index(done), tasks
+
+
+def warnings(job):
+    return [step.error for step in job.steps() if step.kind == "warning"]
+
+
+@pytest.fixture
+def cart(app):
+    @app.task(keep_result=True)
+    async def cart() -> list[str]:
+        job, items = current_job(), []
+        while True:
+            winner, tasks = await race(job.areceive_next("item"), job.areceive("checkout"))
+            if winner:
+                return items
+            items.append(tasks[0].result())
+
+    return cart
+
+
+@pytest.mark.all_stores
+def test_what_arrived_first_wins_and_the_loser_stays_unread(app, cart):
+    job = cart.enqueue()
+    app.drain()
+    job.post("item", "tea"), job.post("item", "milk"), job.signal("checkout"), job.post("item", "jam")
+    app.drain()
+    assert job.result() == ["tea", "milk"]
+    assert [link.result for link in app.store.unread_messages(job.id, 9)] == ['"jam"']
+
+
+def test_a_message_that_comes_between_the_reads_of_two_waits_is_not_overtaken(app, cart, monkeypatch):
+    job, listen_until, sent = cart.enqueue(), Waits.listen_until, []
+
+    def send_after_the_first_read(self, deadline, reason):
+        if not sent:
+            sent.extend([job.post("item", "tea"), job.signal("checkout")])
+        listen_until(self, deadline, reason)
+
+    monkeypatch.setattr(Waits, "listen_until", send_after_the_first_read)
+    app.drain()
+    assert job.result() == ["tea"]
+
+
+WAITS = {
+    "signal": lambda timeout: current_job().areceive("reply", timeout=timeout),
+    "message": lambda timeout: current_job().areceive_next("reply", timeout=timeout),
+    "any": lambda timeout: current_job().await_any("reply", timeout=timeout),
+    "sleep": lambda timeout: current_job().asleep("reply", timeout or "99d"),
+}
+
+
+@pytest.mark.parametrize("first_timeout", [None, "2h"])
+@pytest.mark.parametrize("kind", WAITS)
+def test_a_wait_right_after_a_cancelled_one_has_its_own_deadline(app, kind, first_timeout):
+    @app.task(keep_result=True)
+    async def ask() -> float:
+        job = current_job()
+        await race(WAITS[kind](first_timeout), job.asleep("nudge", "1h"))
+        with suppress(WaitTimeout):
+            await WAITS[kind]("1d")
+        hours = await job.astep("now", lambda: (app.clock.now - start) / timedelta(hours=1))
+        await job.asleep("replay", 60)
+        return hours
+
+    job, start = ask.enqueue(), app.clock.now
+    app.drain()
+    app.clock.move(hours=3)
+    app.drain()
+    assert job.steps()[0].until == start + timedelta(hours=27)
+    assert [each.verdict for each in rehearse(app)] == ["ok"]
+    drain_through(app, days=2)
+    assert (round(job.result()), warnings(job)) == (27, [])
+
+
+def test_a_cancelled_gather_goes_on_with_a_new_deadline(app):
+    slow = app.task(lambda: current_job().sleep("work", "5h"), name="slow")
+
+    @app.task
+    async def parent() -> None:
+        job = current_job()
+        await race(job.agather("parts", slow, [()], timeout="2h"), job.asleep("nudge", "1h"))
+        await job.agather("parts", slow, [()], timeout="1d")
+        await job.asleep("replay", 60)
+
+    job = parent.enqueue()
+    drain_through(app, hours=6)
+    assert (job.refresh().status, len(app.jobs(task="slow"))) == ("succeeded", 1)
+
+
+@pytest.mark.all_stores
+def test_a_manual_retry_drops_the_deadline_of_a_wait_that_was_called_again(app):
+    @app.task(keep_result=True)
+    async def ask() -> str:
+        await race(current_job().areceive("reply"), current_job().asleep("nudge", "1h"))
+        return await current_job().areceive("reply", str, timeout="1h")
+
+    job = ask.enqueue()
+    drain_through(app, hours=3)
+    job.retry()
+    drain_through(app, minutes=59)
+    assert job.signal("reply", "yes")
+    app.drain()
+    assert job.result() == "yes"
+
+
+@pytest.mark.parametrize("write", ["_record", "_take"])
+def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_does_no_harm_in_silence(app, monkeypatch, write):
+    real, writing, cancelled = getattr(Waits, write), threading.Event(), threading.Event()
+
+    def slowly(*args):
+        writing.set()
+        cancelled.wait()
+        real(*args)
+
+    async def work() -> None:
+        await asyncio.to_thread(writing.wait)
+
+    @app.task(keep_result=True)
+    async def ask() -> str | None:
+        job = current_job()
+        loser = asyncio.create_task(job.areceive_next("reply", timeout=0))
+        await work()
+        loser.cancel()
+        cancelled.set()
+        if write == "_take":
+            return await job.astep("other", str)
+        answer = await job.areceive_next("reply", str, timeout="1d")
+        await job.asleep("replay", 60)
+        return answer
+
+    monkeypatch.setattr(Waits, write, slowly)
+    job = ask.enqueue()
+    if write == "_record":
+        app.drain()
+    job.post("reply", "yes")
+    drain_through(app, hours=1)
+    if write == "_record":
+        assert job.result() == "yes"
+    else:
+        assert "the wait 'reply #1' took a message" in warnings(job)[0]
+
+
+@pytest.mark.parametrize("then", ["awaits", "asks again", "sleeps", "returns"])
+def test_a_loser_that_is_not_cancelled_takes_no_message_in_silence(app, monkeypatch, then):
+    monkeypatch.setattr(order, "_HOLD", 0.05 if then == "sleeps" else 30)
+
+    @app.task(keep_result=True)
+    async def ask() -> str | None:
+        job = current_job()
+        _, (loser, _) = await race(job.areceive_next("reply"), job.asleep("nudge", "1h"), cancel=False)
+        await job.astep("remind", asyncio.sleep, 0.02)
+        match then:
+            case "awaits":
+                return await loser
+            case "asks again":
+                return await job.areceive_next("reply")
+            case "sleeps":
+                await job.asleep("rest", "1h")
+        return None
+
+    job = ask.enqueue()
+    app.drain()
+    app.clock.move(hours=2)
+    job.post("reply", "yes")
+    app.drain()
+    match then:
+        case "awaits":
+            assert (job.result(), warnings(job)) == ("yes", [])
+        case "asks again":
+            assert "cancel the loser of a race" in job.refresh().reason
+        case "sleeps":
+            assert "took a message that nothing awaits" in warnings(job)[0]
+    assert len(app.store.unread_messages(job.id, 9)) == (then in ("asks again", "returns"))
+
+
+def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
+    load = Journal.load
+
+    def slow_for_the_second_call(self, **options):
+        time.sleep(0.05 * self.is_loaded)
+        load(self, **options)
+
+    @app.task
+    async def ask() -> None:
+        await race(current_job().astep("work", asyncio.sleep, 0.1), current_job().areceive("stop"))
+        await current_job().asleep("replay", 60)
+
+    job = ask.enqueue()
+    app.drain()
+    monkeypatch.setattr(Journal, "load", slow_for_the_second_call)
+    monkeypatch.setattr(Replay, "timeout", 0.1)
+    drain_through(app, minutes=2)
+    assert job.refresh().status == "succeeded", job.reason
