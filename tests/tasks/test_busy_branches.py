@@ -556,7 +556,7 @@ def test_a_replay_does_not_wait_for_a_branch_behind_a_semaphore_that_a_later_ste
     monkeypatch.setattr(Replay, "timeout", 0.1)
     pages = ["first", "second"]
 
-    @app.task(strict_steps=False)
+    @app.task
     async def crawl() -> None:
         slots = asyncio.Semaphore(1)
 
@@ -571,7 +571,7 @@ def test_a_replay_does_not_wait_for_a_branch_behind_a_semaphore_that_a_later_ste
     app.drain()
     pages.reverse()
     drain_through(app, minutes=2)
-    assert job.refresh().status == "succeeded"
+    assert "skipped the saved step 'first'" in job.refresh().reason
 
 
 def test_the_frames_of_no_further_library_are_read():

@@ -1,6 +1,7 @@
 """Races of asyncio tasks go by arrival, and their losers take nothing and leave nothing behind."""
 
 import asyncio
+import random
 import threading
 import time
 from contextlib import suppress
@@ -8,7 +9,7 @@ from datetime import timedelta
 
 import pytest
 
-from rota import Rota, WaitTimeout, current_job
+from rota import Rota, StoreUnavailable, WaitTimeout, current_job
 from rota.execution.steps import order
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
@@ -70,6 +71,31 @@ def test_a_message_that_comes_between_the_reads_of_two_waits_is_not_overtaken(ap
     monkeypatch.setattr(Waits, "listen_until", send_after_the_first_read)
     app.drain()
     assert job.result() == ["tea"]
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 8))])
+def test_lost_replies_change_no_winner(app, cart, monkeypatch, seed):
+    pick = random.Random(seed)
+
+    def losing(write):
+        def call(*args):
+            result = write(*args)
+            if pick.random() < 0.25:
+                raise StoreUnavailable("the reply was lost")
+            return result
+
+        return call
+
+    for name in ("append_step", "take_message"):
+        monkeypatch.setattr(app.store, name, losing(getattr(app.store, name)))
+    job = cart.enqueue()
+    for item in "abcd":
+        job.post("item", item)
+        if pick.random() < 0.5:
+            app.drain()
+    job.signal("checkout"), job.post("item", "late")
+    drain_through(app, hours=1)
+    assert (job.result(), len(app.store.unread_messages(job.id, 9))) == (list("abcd"), 1)
 
 
 WAITS = {

@@ -45,7 +45,7 @@ class Plan:
 
     def __init__(self, seed):
         self.random = pick = random.Random(seed)
-        self.host = HOSTS[seed % len(HOSTS)]
+        self.host, self.rivals = HOSTS[seed % len(HOSTS)], seed % 5 > 2
         self.downtime = pick.choice([range(0), range(55, 355), range(155, 955)])
         self.signals, self.effects, self.outcomes, self.end = [], {}, {}, 0
         self.branches = [self.branch(f"b{n}") for n in range(pick.randint(2, 3))]
@@ -60,6 +60,7 @@ class Plan:
     def branch(self, prefix):
         kinds = ["step", "step", "caught", "sleep", "signal", "timeout", "gather"]
         kinds += ["race", "race"] * (self.host not in THREADS) + ["flaky"] * (self.host in FAILING_FAST)
+        kinds += ["any", "any", *["again", "again"] * (self.host not in THREADS)] * self.rivals
         at, actions = 0, []
         for index, kind in enumerate([*self.random.choices(kinds, k=self.random.randint(1, 3)), "step"]):
             name = f"{prefix}.{index} {kind}"
@@ -80,6 +81,16 @@ class Plan:
             case "signal":
                 self.signals.append((sent := at + span if "/" in name else self.random.choice([0, at + span]), name))
                 return Action(name, kind), sent, name
+            case "any":  # the signals race the deadline by their arrival, also during a downtime
+                sent = {
+                    f"{name} {rival}": at + span + self.random.choice([-50, -50, 50]) for rival in self.random.sample("ab", 2)
+                }
+                self.signals += [(when, each) for each, when in sent.items()]
+                first = min(sent, key=sent.get)
+                in_time = sent[first] < at + span
+                return Action(name, kind, span), min(sent[first], at + span), first if in_time else "timed out"
+            case "again":
+                return Action(name, kind, span), self.served(at + 50) + span, "timed out"
             case "timeout":
                 self.signals.append((sent := at + span + self.random.choice([-50, 50]), name))
                 in_time = sent < self.served(at + span)  # a signal wins until the job has recorded the timeout
@@ -205,6 +216,10 @@ class World:
                 return getattr(job, f"{prefix}receive")(name, str, timeout=action.value)
             case "gather":
                 return getattr(job, f"{prefix}gather")(name, self.child, [(name, action.value)])
+            case "any":
+                return (job.wait_any if blocking else job.await_any)(f"{name} a", f"{name} b", timeout=action.value)
+            case "again":
+                return self.again(name, action.value)
             case "race":
                 return self.race(action.value)
         return getattr(job, f"{prefix}step")(name, self.call if blocking else self.acall, name, action.kind, action.value)
@@ -219,6 +234,11 @@ class World:
         for task in done:
             task.result()
         return sorted(tasks[task] for task in done)
+
+    async def again(self, name, timeout):
+        """Cancel a wait, and wait again under its name."""
+        await self.race([Action(name, "timeout", 100), Action(f"{name}/nudge", "sleep", 50)])
+        return await current_job().areceive(name, str, timeout=timeout)
 
     def run(self, branch):
         outcomes = {}
