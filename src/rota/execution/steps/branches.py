@@ -140,6 +140,12 @@ class Branches:
         if parked.raises is not None:
             raise parked.raises
 
+    async def win(self, call: Call) -> None:
+        """Return when a wait that is over goes next. A run that an outage has ended decides no race: a rival may be missing."""
+        await self._replay.quiet(call)
+        if (halt := self._run.halt) is not None and not _holds_up(halt):
+            raise halt
+
     async def admit(self, call: Call) -> None:
         """Block a call that a branch makes after the task has failed. An exception might cancel the steps that still run."""
         while self._has_failed and call.outer is None:

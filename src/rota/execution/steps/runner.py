@@ -518,7 +518,7 @@ class Steps:
                 value = await self._look(call, stored, lambda: in_thread(lambda: look(call)))
             except (GatherFailed, SignalTimeout) as failure:
                 if call.event is None:
-                    await replay.quiet(call)
+                    await self._branches.win(call)
                 self._free_block()
                 self.errors.raised(call, failure, _with_outcomes(failed_try(failure), call))
                 await replay.turn(call)
@@ -526,7 +526,7 @@ class Steps:
             if call.event is not None:
                 await saved_turn(call)
             elif replay.is_concurrent and (races or stored not in self._journal.replay_state.unordered):
-                await replay.quiet(call)
+                await self._branches.win(call)
                 replay.ended(call)
                 await run.io(call, self._journal.flush)
                 await replay.turn(call)
@@ -550,7 +550,7 @@ class Steps:
                 return value
             if suspend is None:
                 self._branches.note_arrival(call.arrival)
-                await self._replay.quiet(call)
+                await self._branches.win(call)
                 call.may_settle = True
             else:
                 self._replay.keep_order(call, stored)
