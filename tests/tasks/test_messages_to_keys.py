@@ -170,7 +170,7 @@ def test_a_step_in_a_thread_that_is_not_joined_gets_a_warning(app):
     assert ["without waiting for the step 'mail'" in each for each in warnings(job)] == [True]
 
 
-def test_a_message_that_the_loser_of_a_race_has_taken_gets_a_warning(app):
+def test_the_message_of_the_loser_of_a_race_goes_to_the_next_job(app):
     @app.task
     async def cart() -> None:
         job = current_job()
@@ -181,5 +181,6 @@ def test_a_message_that_the_loser_of_a_race_has_taken_gets_a_warning(app):
     job = cart.using(key="ada").post("checkout")
     cart.using(key="ada").post("item")
     app.drain()
-    assert (job.refresh().status, len(app.jobs())) == ("succeeded", 1)
-    assert ["'item #1' took a message" in each for each in warnings(job)] == [True]
+    assert (job.refresh().status, len(app.jobs())) == ("succeeded", 2)
+    [successor] = [each for each in app.jobs() if each.id != job.id]
+    assert ("item #1" in [step.name for step in successor.steps() if not step.pending], warnings(job)) == (True, [])
