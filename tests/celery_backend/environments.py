@@ -18,7 +18,7 @@ FOLDER = ROOT / ".celery"
 VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
 PACKAGES = (
     *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
-    *("gevent", "psycopg-pool", "celery-singleton"),
+    *("gevent", "psycopg-pool", "celery-singleton", "flower"),
     *(
         "sentry-sdk",
         "opentelemetry-sdk",
@@ -30,16 +30,16 @@ PACKAGES = (
 UV = (sys.executable, "-m", "uv", "--system-certs")
 
 
-def python(version: str) -> Path:
+def python(version: str, packages: tuple[str, ...] = PACKAGES) -> Path:
     """Return the interpreter of the environment with this minor version of Celery."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-    inputs = (str(ROOT), PACKAGES, project["dependencies"], project["optional-dependencies"], project["entry-points"])
+    inputs = (str(ROOT), packages, project["dependencies"], project["optional-dependencies"], project["entry-points"])
     digest = hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]
 
     def make(work: Path) -> Path:
         _run(*UV, "venv", "--relocatable", "--python", sys.executable, work / "venv")
         install = (*UV, "pip", "install", "--python", work / "venv" / "bin" / "python")
-        _run(*install, "--editable", f"{ROOT}[celery,postgres,redis]", f"celery=={VERSIONS[version]}", *PACKAGES)
+        _run(*install, "--editable", f"{ROOT}[celery,postgres,redis]", f"celery=={VERSIONS[version]}", *packages)
         return work / "venv"
 
     return made_once(FOLDER / f"celery-{VERSIONS[version]}-{digest}", make) / "bin" / "python"

@@ -1,40 +1,101 @@
-"""`beat_schedule` as Rota's schedules: each run is a job that sends the entry's task."""
+"""`beat_schedule` as Rota's schedules. The scheduler sends each run's task at once, because the run's job may wait for a slot.
+
+The job sends the task only if the scheduler could not.
+"""
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Collection
+import json
+import logging
+import time
+from collections.abc import Callable, Collection
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 
 from celery import schedules
 from celery.beat import ScheduleEntry, Scheduler, SchedulingError
 
-from rota import ConfigError, Cron, Every, Rota, current_job
+from rota import ConfigError, Cron, Every, Rota, __version__, current_job
+from rota._utils.clock import to_datetime
+from rota.celery import django_connections
+from rota.celery.values import store_at, values_at
+from rota.model import NewJob
+from rota.model.context_facts import SCHEDULE
 
+log = logging.getLogger("rota")
+
+_TASK = "rota.celery.beat"
+_SENDING_KEPT = 60.0
+"""Seconds after which a job takes over from a scheduler that has died while it was sending."""
+_SENT_KEPT = 366 * 86400.0
+_KEPT_AFTER_JOB = 3600.0
+"""Seconds for which the mark outlasts its job, which the scheduler may come after, or a crash may repeat."""
 _PRIORITY = 1_000
 """Above Celery's priorities, so that a backlog does not delay the sending."""
 _MICROSECOND = timedelta(microseconds=1)
 _CLEANUP = "celery.backend_cleanup"
 
 
-def declare(celery: Any, rota: Rota, queue: str | None) -> None:
+def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
     """Declare the task that sends entries and, with a `queue` for its jobs, the schedules."""
     entries = entries_of(celery)
 
-    def send(name: str) -> None:
+    def send_runs(name: str, due: datetime | None, late: timedelta) -> None:
         if (entry := entries.get(name)) is None:
             raise ConfigError(f"this worker's beat_schedule has no entry {name!r}: give the queue's workers the same schedule")
         when = schedules.maybe_schedule(entry["schedule"], app=celery)
-        due = current_job().scheduled_at
         if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:
             return
         for run in _runs(when, due):
-            _send(celery, name, entry, run)
+            _send(celery, name, entry, run, late)
 
-    task = rota._own_task(send, name="rota.celery.beat", priority=_PRIORITY)
+    def send(name: str) -> None:
+        job = current_job()
+        late = max(timedelta(0), datetime.now(UTC) - job.enqueued_at) if job.scheduled_at else timedelta(0)
+        while not _send_once(url, job.id, partial(send_runs, name, job.scheduled_at, late)):
+            time.sleep(0.05)
+        values_at(url).expire(f"beat:{job.id}", _KEPT_AFTER_JOB)
+
+    def send_at_once(job: NewJob) -> None:
+        """Workers of another version may not know the mark, and would send the run again."""
+        if job.task != _TASK or (scheduled := SCHEDULE.read(job.context)) is None:
+            return
+        try:
+            now = store_at(url).vitals().now
+            if all(
+                each.version == __version__
+                for each in store_at(url).workers()
+                if _TASK in each.tasks and each.lease_until > now
+            ):
+                celery.set_current()
+                with django_connections.renewed():
+                    _send_once(
+                        url, job.id, partial(send_runs, json.loads(job.args)["name"], to_datetime(scheduled[1]), timedelta(0))
+                    )
+        except Exception as error:  # noqa: BLE001  # the application's code may raise anything
+            log.warning("a run of the beat entry %s is left to its job %s: %r", scheduled[0], job.id, error)
+
+    task = rota._own_task(send, name=_TASK, priority=_PRIORITY)
     for name, entry in entries.items() if queue is not None else ():
         task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
+    if rota.schedule_registry is not None:
+        rota.schedule_registry.on_run = send_at_once
+
+
+def _send_once(url: str, job: str, send: Callable[[], None]) -> bool:
+    """Send a job's run unless it has been sent. Return false while another thread or worker is sending it."""
+    values, key = values_at(url), f"beat:{job}"
+    if not values.add(key, b"sending", _SENDING_KEPT):
+        return values.get([key]) == [b"sent"]
+    try:
+        send()
+    except BaseException:
+        values.delete(key)
+        raise
+    values.set(key, b"sent", _SENT_KEPT)
+    return True
 
 
 def entries_of(celery: Any) -> dict[str, Any]:
@@ -70,10 +131,12 @@ def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
     return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
 
 
-def _send(celery: Any, name: str, entry: Any, at: datetime | None) -> None:
-    """Send an entry through Celery's scheduler, where Sentry starts its check-ins."""
+def _send(celery: Any, name: str, entry: Any, at: datetime | None, late: timedelta) -> None:
+    """Send an entry through Celery's scheduler, where Sentry starts its check-ins. Its `expires` has run for `late` already."""
     options = dict(entry.get("options") or {})
     options["headers"] = dict(options.get("headers") or {})  # both add to them
+    if late and isinstance(expires := options.get("expires"), int | float):
+        options["expires"] = datetime.now(UTC) - late + timedelta(seconds=expires)
     if at is not None:
         options.setdefault("eta", at + timedelta(seconds=options.pop("countdown", 0)))
     call = {"args": entry.get("args"), "kwargs": entry.get("kwargs"), "options": options}

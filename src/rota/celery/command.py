@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import copy
+import os
 import sys
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+import textwrap
+import traceback
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
+from unittest.mock import patch
 
 import click
 from celery.bin.celery import celery as celery_group
@@ -16,9 +21,10 @@ from celery.bin.worker import worker as celerys_worker
 from click.core import ParameterSource
 
 from rota import ConfigError
-from rota.celery import checks, pool, transfer
-from rota.celery.settings import required_url
+from rota.celery import checks, pool, redis_use, transfer
+from rota.celery.settings import PREFIX, Settings, client, required_url
 
+_TRACE_FRAMES = 4
 _RETENTION = (
     "note: a task's arguments stay readable in its job after it ends: by default for a day, or until a failed job is deleted. "
     "To keep none, name a Rota(url, keep_succeeded=0, keep_failed=0, keep_cancelled=0) in broker_transport_options['app']"
@@ -31,7 +37,7 @@ def main(args: Sequence[str]) -> None:
     ours = copy.copy(theirs)
     ours.params = theirs.params  # the group adds the application's options to this list
     ours.callback = partial(_worker, theirs.callback)
-    celery_group.commands.update(worker=ours, check=check, move=move, multi=_refused("multi"), events=_refused("events"))
+    celery_group.commands.update(worker=ours, check=check, move=move, multi=_refused("multi"))
     celery_group.main(list(args), prog_name="rota celery", auto_envvar_prefix="CELERY")
 
 
@@ -66,25 +72,54 @@ def check(ctx: click.Context, /, **flags: Any) -> None:
         celery.config_from_cmdline(ctx.args, namespace="worker")
     except (KeyError, ValueError) as error:
         raise click.UsageError(f"{' '.join(ctx.args)} is neither a flag nor a setting of the worker") from error
-    celery.loader.init_worker()
-    for module in flags["include"] or ():
-        celery.loader.import_task_module(module)
-    celery.finalize(auto=True)
+    failures = _start_up(celery, flags["include"] or ())
     pool.apply_time_limits(celery, flags["time_limit"], flags["soft_time_limit"])
     kind, with_beat, scheduler = checks.pool_name(flags["pool"]), bool(flags["beat"]), flags["scheduler"]
     patched = kind == "gevent" and ctx.get_parameter_source("pool") is ParameterSource.COMMANDLINE
-    refused = list(checks.refusals(celery, kind, with_beat=with_beat, scheduler=scheduler))
+    refused = [*failures, *checks.refusals(celery, kind, with_beat=with_beat, scheduler=scheduler)]
     lines = [
         *(f"refused: {each}" for each in refused),
         *(f"refused with -B: {each}" for each in (() if with_beat else checks.beat_refusals(celery, scheduler))),
         *(f"differs: {each}" for each in checks.differences(celery)),
         *(f"differs: {each}" for each in checks.pool_differences(celery, kind, flags["autoscale"], patched=patched)),
         *(f"differs: {each}" for each in checks.flag_differences(celery)),
+        *(f"differs: {each}" for each in redis_use.differences(celery)),
     ]
     click.echo("\n".join(lines) or "Nothing in the settings, queues, tasks, flags or signal handlers differs on Rota.")
     if _keeps_jobs(celery):
         click.echo(_RETENTION)
     ctx.exit(1 if refused else 0)
+
+
+def _start_up(celery: Any, modules: Sequence[str]) -> list[str]:
+    """Import the tasks and run the application's start-up checks, as a worker does. Return what keeps one from starting."""
+    with _on_scratch_store(celery):
+        try:
+            celery.loader.init_worker()
+            for module in modules:
+                celery.loader.import_task_module(module)
+            celery.finalize(auto=True)
+        except Exception as error:  # noqa: BLE001  # the application's code may raise anything
+            trace = "".join(traceback.format_exception(error, limit=-_TRACE_FRAMES)).rstrip()
+            return [f"the application fails at start-up with a rota+ broker URL:\n{textwrap.indent(trace, '    ')}"]
+    return []
+
+
+@contextmanager
+def _on_scratch_store(celery: Any) -> Iterator[None]:
+    """Make an empty store the broker, wherever an application reads the URL."""
+    _ = celery.conf.broker_url  # loads the settings, which may read the variables below
+    settings = getattr(sys.modules.get("django.conf"), "settings", None)
+    with TemporaryDirectory(ignore_cleanup_errors=True) as folder, ExitStack() as stack:
+        url = f"sqlite:///{Path(folder, 'jobs.db')}"
+        stack.callback(client(url, Settings().max_payload).close)
+        names = ("CELERY_BROKER_URL", "CELERY_BROKER_READ_URL", "CELERY_BROKER_WRITE_URL")
+        stack.enter_context(patch.dict(os.environ, dict.fromkeys(names, PREFIX + url)))
+        for name in ("CELERY_BROKER_URL", "BROKER_URL") if settings is not None and settings.configured else ():
+            if hasattr(settings, name):
+                stack.callback(setattr, settings, name, getattr(settings, name))
+                setattr(settings, name, PREFIX + url)
+        yield
 
 
 def _keeps_jobs(celery: Any) -> bool:

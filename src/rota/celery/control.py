@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 import msgspec
-from celery import current_app, states
+from celery import states
 from celery.backends.base import DisabledBackend
 from celery.platforms import signals
 from celery.utils.functional import maybe_list
@@ -21,6 +21,7 @@ from rota import Job, NotSupported, RotaError, State, Transition
 from rota.admin import jobs as admin_jobs
 from rota.admin.celery_jobs import has_message
 from rota.celery import beat_ping, mailbox
+from rota.celery.apps import apps_at
 from rota.celery.message import Message
 from rota.celery.publisher import latest
 from rota.celery.revocations import keys_for, keys_of, revocations_at
@@ -35,6 +36,8 @@ INTERNAL = "rota.celery."
 """The start of the names of the tasks that Rota adds to an application."""
 TERMINATED = "rota.celery.terminated"
 """The task by which a Celery application's worker is recognized. Only older senders enqueue it."""
+HELD_JOBS = "rota.held_jobs"
+"""The command for which a worker returns when each of its jobs started, or `None` for a prefetched one."""
 NO_CONSUMERS = "nothing can consume from a rota+… broker URL: only Celery's `worker` command runs its tasks"
 
 _READY = (State.QUEUED, State.HELD)
@@ -79,13 +82,15 @@ class Control:
             raise NotSupported(NO_CONSUMERS)
         if method == "shutdown":
             replies = [{worker.name: self._shut_down(worker)} for worker in self._addressed(command)]
+        elif method in ("active", "reserved", "query_task"):
+            replies = list(self._tasks_of(self._addressed(command), method, arguments))
         elif method in _COMMANDS:
             reply = _COMMANDS[method](self, arguments)
             replies = [{worker.name: reply(worker)} for worker in self._addressed(command)] if command.get("reply_to") else []
         elif method in _ASKED or is_custom(method):
             replies = list(self._ask(self._addressed(command), method, arguments))
         else:
-            known = ", ".join(sorted([*_COMMANDS, *_ASKED, "shutdown"]))
+            known = ", ".join(sorted([*_COMMANDS, *_ASKED, "active", "reserved", "query_task", "shutdown"]))
             raise NotSupported(
                 f"Celery's control command {method!r} does not exist on Rota, which has {known}, "
                 "and the application's own if this process has imported them"
@@ -154,10 +159,11 @@ class Control:
         self._flag([key for id in ids for key in keys_for(id, {})], arguments)
         revocations_at(self._url).add_recent(ids)
         started = {each["id"] for _, each in self.jobs([State.RUNNING])}
-        backend = current_app.backend if store_url(current_app.conf.broker_write_url) == self._url else None
+        app = apps_at(self._url)[0]
+        backend = app.backend if store_url(app.conf.broker_write_url) == self._url else None
         for id in ids if backend is not None and not isinstance(backend, DisabledBackend) else ():
-            if id not in started and current_app.backend.get_state(id) in (states.PENDING, states.RETRY):
-                current_app.backend.mark_as_revoked(id, reason="revoked")
+            if id not in started and app.backend.get_state(id) in (states.PENDING, states.RETRY):
+                app.backend.mark_as_revoked(id, reason="revoked")
         return lambda _: {"ok": f"tasks {', '.join(ids)} flagged as revoked"}
 
     def _revoke_by_stamped_headers(self, arguments: Mapping[str, Any]) -> Reply:
@@ -185,9 +191,35 @@ class Control:
         ids = revocations_at(self._url).recent()
         return lambda _: ids
 
-    def _active(self, arguments: Mapping[str, Any]) -> Reply:
-        jobs, safe = list(self.jobs([State.RUNNING])), bool(arguments.get("safe"))
-        return lambda worker: [self._info(job, found, worker, safe=safe) for job, found in jobs if job.row.worker == worker.id]
+    def _tasks_of(self, workers: Sequence[WorkerRow], method: str, arguments: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+        """Only a worker knows which of its jobs have started. All jobs of a worker that does not tell count as active."""
+        replies = mailbox.ask(self._url, [each.id for each in workers if self._has_mailbox(each)], HELD_JOBS, {})
+        jobs, safe = (
+            list(self.jobs([State.RUNNING, *[State.SCHEDULED] * (method == "query_task")])),
+            bool(arguments.get("safe")),
+        )
+        everyone = self.workers() if method == "query_task" else []
+        for worker in workers:
+            held, listed = replies.get(worker.id, {}).get("jobs"), []
+            for job, found in jobs:
+                started: float | None = None
+                if job.status is State.SCHEDULED:
+                    is_listed = worker.id == _first_of(everyone, job.queue)
+                elif is_listed := job.row.worker == worker.id and (held is None or job.id in held):
+                    started = (job.row.claimed_at or 0) / 1e6 if held is None else held[job.id]
+                if is_listed:
+                    listed.append(("reserved" if started is None else "active", job, found, started))
+            if method == "query_task":
+                wanted = (each for each in listed if each[2]["id"] in maybe_list(arguments["ids"]))
+                yield {
+                    worker.name: {found["id"]: [kind, self._info(job, found, worker, at)] for kind, job, found, at in wanted}
+                }
+            else:
+                yield {
+                    worker.name: [
+                        self._info(job, found, worker, at, safe=safe) for kind, job, found, at in listed if kind == method
+                    ]
+                }
 
     def _scheduled(self, _: Mapping[str, Any]) -> Reply:
         """Report each job with a countdown once, for the first worker of its queue."""
@@ -198,29 +230,30 @@ class Control:
             if _first_of(workers, job.queue) == worker.id
         ]
 
-    def _query_task(self, arguments: Mapping[str, Any]) -> Reply:
-        ids, workers = maybe_list(arguments["ids"]), self.workers()
-        jobs = [(job, found) for job, found in self.jobs([State.RUNNING, State.SCHEDULED]) if found["id"] in ids]
-        return lambda worker: {
-            found["id"]: ["active" if job.status is State.RUNNING else "reserved", self._info(job, found, worker)]
-            for job, found in jobs
-            if worker.id == (job.row.worker if job.status is State.RUNNING else _first_of(workers, job.queue))
-        }
-
-    def _info(self, job: Job[Any], arguments: Mapping[str, Any], worker: WorkerRow, *, safe: bool = False) -> dict[str, Any]:
-        first, started = Message.of(arguments), job.row.claimed_at if job.status is State.RUNNING else None
+    def _info(
+        self,
+        job: Job[Any],
+        arguments: Mapping[str, Any],
+        worker: WorkerRow,
+        started: float | None = None,
+        *,
+        safe: bool = False,
+    ) -> dict[str, Any]:
+        first = Message.of(arguments)
         earlier = job.row.attempt + job.row.excused - (job.status is State.RUNNING)
         message = latest(self._url, job.id, first) if earlier else first
         delivery = {"priority": message.priority, "redelivered": earlier > message.retries - first.retries}
         return {
             "id": arguments["id"],
             **(
-                {name: message.headers.get(f"{name}repr") for name in ("args", "kwargs")} if safe else _call(message, arguments)
+                {name: message.headers.get(f"{name}repr") for name in ("args", "kwargs")}
+                if safe
+                else _call(self._url, message, arguments)
             ),
             "name": message.headers.get("shadow") or job.task,
             "type": job.task,
             "hostname": worker.name,
-            "time_start": started and started / 1e6,
+            "time_start": started,
             "acknowledged": started is not None,
             "delivery_info": {**message.properties.get("delivery_info", {}), **delivery},
             "worker_pid": None,
@@ -230,10 +263,10 @@ class Control:
 Reply = Callable[[WorkerRow], Any]
 
 
-def _call(message: Message, shown: Mapping[str, Any]) -> dict[str, Any]:
+def _call(url: str, message: Message, shown: Mapping[str, Any]) -> dict[str, Any]:
     """Return a task's arguments for a reply, which is JSON, or what its job shows if this process cannot read them."""
     try:
-        args, kwargs, _ = message.payload(current_app)
+        args, kwargs, _ = message.payload(apps_at(url)[0])
     except Exception:  # noqa: BLE001  # a serializer may raise anything
         return {"args": shown["args"], "kwargs": shown["kwargs"]}
     values = ensure_serializable(kwargs.values(), json.dumps)
@@ -255,10 +288,9 @@ def _registered(worker: WorkerRow) -> list[str]:
 
 _COMMANDS: dict[str, Callable[[Control, Mapping[str, Any]], Reply]] = {
     "ping": lambda *_: lambda _: {"ok": "pong"},
-    "active": Control._active,
-    "reserved": lambda *_: lambda _: [],  # a prefetched job is running, as far as the store knows
+    "heartbeat": lambda *_: lambda _: None,  # workers send theirs as soon as a monitor listens
+    "enable_events": lambda *_: lambda _: {"ok": "task events already enabled"},
     "scheduled": Control._scheduled,
-    "query_task": Control._query_task,
     "revoked": Control._revoked,
     "revoke": Control._revoke,
     "terminate": Control._terminate,

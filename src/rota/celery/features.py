@@ -25,7 +25,6 @@ class Features(Struct, frozen=True):
         return None if name in self else "is not known to work on Rota"
 
 
-_EVENTS = "nothing receives events, so Flower shows nothing: use `rota dashboard`"
 _REVOCATIONS = "revocations are kept in the store"
 _IN_URL = "put it in the store's URL"
 _RECONNECTS = "a worker keeps trying to reach the store"
@@ -59,7 +58,7 @@ SETTINGS = Features(
         task_ignore_result task_inherit_parent_priority task_protocol task_publish_retry task_publish_retry_policy task_queues
         task_reject_on_worker_lost task_remote_tracebacks task_repr_maxlevels task_retry_on_worker_lost task_routes
         task_serializer task_soft_time_limit task_store_eager_result task_store_errors_even_if_ignored task_time_limit
-        task_track_started
+        task_track_started task_send_sent_event worker_send_task_events
         worker_agent worker_concurrency worker_consumer worker_deduplicate_successful_tasks worker_direct
         worker_disable_rate_limits worker_hijack_root_logger worker_log_color worker_log_datefmt worker_log_format
         worker_max_memory_per_child worker_max_tasks_per_child worker_pool worker_pool_start_method worker_proc_alive_timeout
@@ -84,13 +83,11 @@ SETTINGS = Features(
         "broker_connection_retry": _RECONNECTS,
         "broker_connection_retry_on_startup": _RECONNECTS,
         "control_exchange": "a control command addresses all Celery workers of the store",
-        "task_send_sent_event": _EVENTS,
         "worker_autoscaler": "--autoscale starts processes on demand",
         "worker_cancel_long_running_tasks_on_connection_loss": "a task is stopped when its worker's lease is lost",
         "worker_enable_remote_control": "the worker always takes control commands",
         "worker_enable_soft_shutdown_on_idle": "an idle worker holds no task, so it exits at once",
         "worker_pool_restarts": "restart the worker with SIGHUP",
-        "worker_send_task_events": _EVENTS,
         "worker_state_db": _REVOCATIONS,
     },
 )
@@ -136,9 +133,9 @@ TASK_OPTIONS = Features(
         acks_on_failure_or_timeout acks_on_timeout compression default_retry_delay delivery_mode exchange expires from_config
         ignore_result max_retries name priority queue rate_limit reject_on_worker_lost request_stack resultrepr_maxsize
         retry_on_worker_lost routing_key serializer soft_time_limit store_eager_result store_errors_even_if_ignored throws
-        time_limit track_started trail typing
+        time_limit track_started trail typing send_events
     """,
-    irrelevant="mandatory send_events",
+    irrelevant="mandatory",
     unused={"immediate": "a task waits for a worker"},
 )
 
@@ -146,14 +143,13 @@ FLAGS = Features(
     supported="""
         autoscale beat concurrency detach exclude_queues executable gid heartbeat_interval hostname include logfile loglevel
         max_memory_per_child max_tasks_per_child pidfile pool pool_start_method purge queues scheduler soft_time_limit
-        time_limit uid umask without_heartbeat disable_prefetch prefetch_multiplier
+        time_limit uid umask without_heartbeat disable_prefetch prefetch_multiplier task_events
     """,
     irrelevant="without_gossip without_mingle",
     unused={
         "optimization": "a task goes only to a free process",
         "schedule_filename": "schedules are kept in the store",
         "statedb": _REVOCATIONS,
-        "task_events": _EVENTS,
     },
 )
 

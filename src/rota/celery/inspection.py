@@ -9,7 +9,8 @@ from typing import Any
 
 from celery.worker.control import Panel
 
-from rota.celery.control import INTERNAL, is_custom
+from rota.celery.control import HELD_JOBS, INTERNAL, is_custom
+from rota.celery.worker_state import start_times
 from rota.worker import Worker
 
 
@@ -17,6 +18,9 @@ def answer(controller: Any, worker: Worker, queues: Sequence[str], method: str, 
     celery = controller.app
     celery.set_current()
     celery.clock.forward()
+    if method == HELD_JOBS:
+        _, waiting = worker._slots.snapshot()
+        return {"jobs": dict.fromkeys(each.job.id for each in waiting) | start_times()}
     if method == "stats":
         return _stats(controller, worker)
     if method == "active_queues":
@@ -43,6 +47,7 @@ def _stats(controller: Any, worker: Worker) -> dict[str, Any]:
         "timeouts": [conf.task_soft_time_limit or 0, conf.task_time_limit or 0],
     }
     stats = {**controller.info(), "total": dict(controller.state.total_count), "pool": pool, "rusage": "N/A"}
+    stats["broker"] = {"transport": "rota", "hostname": worker.app.store.url}
     with suppress(NotImplementedError):
         stats["rusage"] = controller.rusage()
     return stats

@@ -9,6 +9,7 @@ from uuid import uuid4
 
 from kombu.utils import json
 
+from rota.celery.event_log import MONITOR
 from rota.celery.values import values_at
 
 POLL_INTERVAL = 0.5
@@ -37,10 +38,10 @@ def request_shutdown(url: str, worker: str) -> None:
     values_at(url).set(f"shutdown:{worker}", b"yes", _SHUTDOWN_KEPT)
 
 
-def serve(url: str, worker: str, answer: Callable[[str, dict[str, Any]], Any], shut_down: Callable[[], object]) -> None:
-    """Carry out what waits for this worker."""
+def serve(url: str, worker: str, answer: Callable[[str, dict[str, Any]], Any], shut_down: Callable[[], object]) -> bool:
+    """Carry out what waits for this worker, and return whether a monitor listens."""
     values = values_at(url)
-    shutdown, command = values.get([f"shutdown:{worker}", f"command:{worker}"])
+    shutdown, command, monitor = values.get([f"shutdown:{worker}", f"command:{worker}", MONITOR])
     if shutdown is not None:
         shut_down()
     if command is not None:
@@ -51,3 +52,4 @@ def serve(url: str, worker: str, answer: Callable[[str, dict[str, Any]], Any], s
         except Exception as error:  # noqa: BLE001  # an application's command may raise anything
             reply = json.dumps({"error": repr(error)})
         values.set(f"reply:{ticket}:{worker}", reply.encode(), _TIMEOUT)
+    return monitor is not None

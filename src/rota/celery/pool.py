@@ -8,6 +8,7 @@ import multiprocessing
 import os
 import signal
 import sys
+import threading
 import time
 import traceback
 from collections.abc import Callable
@@ -26,21 +27,26 @@ from celery.utils.imports import import_from_cwd, symbol_by_name
 
 from rota import ConfigError, Rota
 from rota._utils.alarm import raise_from_handler
+from rota._utils.log_records import enable_own_loggers
 from rota._utils.os_signals import install_handler
 from rota.celery.completion import Terminated
 from rota.celery.control import revoked_with
+from rota.celery.event_log import sender_at
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.execution.attempt import CANCELLED, LOST, Attempt
 from rota.execution.isolation import fork_server, native_threads, task_loader
 from rota.execution.isolation.child import StopSignal
-from rota.execution.isolation.main import before_exit
+from rota.execution.isolation.main import before_exit, relay
+from rota.stores.shared.lifecycle import close_unused
 from rota.tasks.current_job import attempt_of, running_job
 
 log = logging.getLogger("rota")
 
 _RELOAD_DELAY = 2.0
 """Seconds for which a process that cannot load the application keeps the worker from starting the next."""
+_UNUSED_FOR = 1.0
+"""Seconds between a pool process's checks for connections that it has not used."""
 _REVOKE_GRACE = 10.0
 """Seconds that a task has to act on the signal of `revoke`."""
 _STOP_GRACE = 0.5
@@ -200,7 +206,17 @@ def _initialize(celery: Any, options: _Options) -> None:
             install_handler(signal.Signals[name], partial(_raise_if_stopped, error))
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
+    enable_own_loggers()
+    sender_at(required_url(celery)).relay = relay
+    threading.Thread(target=_close_unused_connections, name="rota-celery-connections", daemon=True).start()
     before_exit.append(partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0))
+
+
+def _close_unused_connections() -> None:
+    """Otherwise a worker would hold connections for each of its processes, and a server has room for only some hundreds."""
+    pause = threading.Event()  # a task may patch `time.sleep`
+    while not pause.wait(_UNUSED_FOR):
+        close_unused()
 
 
 def _set_up_logging(celery: Any, options: _Options) -> None:

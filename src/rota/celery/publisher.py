@@ -9,10 +9,10 @@ from functools import cache, lru_cache
 from typing import Any
 
 import msgspec
-from celery import current_app
 
 from rota import Rota, StoreError
 from rota.celery import completion
+from rota.celery.apps import task_named
 from rota.celery.message import Message
 from rota.celery.settings import Settings, client
 from rota.celery.store_errors import tolerating
@@ -55,7 +55,7 @@ def publish(url: str, settings: Settings, queue: str, message: Message) -> None:
 
 
 def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
-    attempts = attempts_of(current_app._tasks.get(message.task))
+    attempts = attempts_of(task_named(url, message.task))
     rota, priority = client(url, settings.max_payload), _priority(message.priority, settings)
     call = _call(rota, message.task, queue, priority, message.time_limit, attempts)
     eta, connection = message.eta, _transaction(settings.transaction)

@@ -27,7 +27,7 @@ from rota import State, StoreUnavailable
 from rota._utils.clock import SECOND, Micros
 from rota.admin import celery_jobs
 from rota.admin.celery_jobs import Ending, Notice
-from rota.celery import django_connections
+from rota.celery import django_connections, events
 from rota.celery.message import Message
 from rota.celery.publisher import forget_retry, latest
 from rota.celery.store_errors import tolerating, warn
@@ -215,6 +215,7 @@ def fail(request: Any, error: Exception) -> None:
         info = ExceptionInfo()
     _mark_as_failure(task.backend, request.id, error, request._context, store_result=request.store_errors)
     log.error("task %s[%s] failed: %r", request.name, request.id, error)
+    events.raised(request, "failed", error, info.traceback)
     task.request_stack.push(request._context)
     try:
         if isinstance(error, TimeLimitExceeded):
@@ -256,6 +257,7 @@ def revoke(request: Any, *, terminated: bool = False, expired: bool = False) -> 
     options = {"store_result": request.store_errors, "call_errbacks": False, "state": states.REVOKED}
     backend.mark_as_failure(request.id, error, request=context, **options)
     how = {"terminated": terminated, "signum": 9 if terminated else None, "expired": expired}
+    events.revoked(request, **how)
     signals.task_revoked.send(sender=request.task, request=context, **how)
 
 

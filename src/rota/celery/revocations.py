@@ -70,6 +70,10 @@ class Revocations:
             ids.update(id for call in calls if call for id in msgspec.json.decode(call))
         return sorted(ids)
 
+    def may_exist(self) -> bool:
+        """Return false while it is known that no task at all is revoked. It spares the reading of a message."""
+        return time.monotonic() >= self._none_until
+
     def cover(self, message: Message, enqueued_at: datetime) -> bool:
         """Return whether the task is revoked."""
         if (now := time.monotonic()) < self._none_until:

@@ -35,7 +35,7 @@ from rota import (
 )
 from rota._utils.alarm import raising_after
 from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
-from rota.celery import completion, greenlets, publisher, solo, worker_state
+from rota.celery import completion, events, greenlets, publisher, solo, worker_state
 from rota.celery.completion import Terminated
 from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
@@ -46,6 +46,7 @@ from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
+from rota.execution.isolation import main as pool_process
 from rota.execution.isolation.child import ChildDied
 from rota.model import Cause
 from rota.model.control import Suspend, find_job_control
@@ -66,6 +67,11 @@ _RAISED_BY_RUN = "_rota_celery_run"
 """The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
 """The start of the reason for which such a job fails. Its recorded attempts are what keeps it from running again."""
+
+_Findings = tuple[bool | None, bool]
+"""What the main process tells a pool process, which then needs no connection: whether its task is revoked, if that could be
+read, and whether a monitor listens.
+"""
 
 
 class Runner:
@@ -95,19 +101,23 @@ class Runner:
                 self._declare(task)
                 self._declared.add(task.name)
 
-    def in_pool(self, attempt: Attempt) -> AbstractContextManager[None]:
+    @contextmanager
+    def in_pool(self, attempt: Attempt) -> Iterator[_Findings | None]:
         """Send `task_received` in the worker's main process, and list the task as active while a pool process has it."""
         job = CurrentJob(attempt.job, attempt)
         if (task := self._celery.tasks.get(job.task)) is None:
-            return nullcontext()
-        if signals.task_received.receivers:
+            yield None
+            return
+        revocations, revoked = revocations_at(self._url), None
+        with suppress(Exception):  # the pool process reports an unreadable message, or an unavailable store
+            revoked = revocations.may_exist() and revocations.cover(_message_of(task, job.arguments), job.enqueued_at)
+        if signals.task_received.receivers and revoked is False:
             self._celery.set_current()
-            # The pool process reports a message that cannot be read.
             with suppress(Exception), tolerating("task_received is not sent for a task"):
-                message, request = self._read(task, job)
-                if not (_has_expired(request) or revocations_at(self._url).cover(message, job.enqueued_at)):
+                if not _has_expired(request := self._read(task, job)[1]):
                     signals.task_received.send(sender=self.consumer, request=request)
-        return worker_state.Active(task.name, lambda: self._read(task, job)[1])
+        with worker_state.Active(job.id, task.name, lambda: self._read(task, job)[1]):
+            yield revoked, self._url in events.monitored
 
     def _read(self, task: Any, job: CurrentJob) -> tuple[Message, Any]:
         first = _message_of(task, job.arguments)
@@ -142,9 +152,14 @@ class Runner:
 
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
         job, first = current_job(), _message_of(task, arguments)
+        revoked = None
+        if (findings := pool_process.given) is not None:
+            revoked = findings[0]
+            events.set_monitored(self._url, findings[1])
         try:
             message = self._latest(job, first)
-            revoked = revocations_at(self._url).cover(message, job.enqueued_at)
+            if revoked is None:
+                revoked = revocations_at(self._url).cover(message, job.enqueued_at)
             redelivered = _is_redelivered(job, first, message)
             if redelivered and (why := self._refusal(job)):
                 raise Abandon(f"the job of {message.id} cannot run again: {why}")
@@ -159,6 +174,7 @@ class Runner:
             self._rota.store.change(Transition.CANCEL, [job.id])  # `cancel` would have it reported again
             raise Snooze(0)  # ends as cancelled
         _log_received(request)
+        events.received(request)
         if not self._isolated:
             signals.task_received.send(sender=self.consumer, request=request)
         current = publisher.Running(self._url, message)
@@ -167,7 +183,8 @@ class Runner:
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
         run = completion.Run(self._url, attempt, task, request.id, *limits)
         try:
-            with nullcontext() if self._isolated else worker_state.Active(task.name, lambda: request), run.guarding():
+            with nullcontext() if self._isolated else worker_state.Active(job.id, task.name, lambda: request), run.guarding():
+                events.of_task(request, "started")
                 state, value = self._trace(task, message, request, run)
         finally:
             publisher.running.set(None)
@@ -245,7 +262,13 @@ class Runner:
             self._fail(message, request, failure)
             return states.FAILURE, failure
         if outcome.info is None:
+            events.succeeded(request, outcome.retstr, outcome.runtime)
             return states.SUCCESS, None
+        if outcome.info.state in (states.FAILURE, states.RETRY):
+            kind, cause = (
+                ("retried", outcome.info.retval.exc) if outcome.info.state == states.RETRY else ("failed", outcome.info.retval)
+            )
+            events.raised(request, kind, cause, getattr(outcome.retval, "traceback", None))
         if outcome.info.state == states.REJECTED:
             self._reject(message, request, outcome.info.retval, outcome.retval)
         if outcome.info.state == states.FAILURE:
@@ -254,6 +277,7 @@ class Runner:
         return outcome.info.state, outcome.info.retval
 
     def _reject(self, message: Message, request: Any, error: Exception, info: Any) -> None:
+        events.of_task(request, "rejected", requeue=getattr(error, "requeue", False))
         with self._or_later(message, error):
             request.on_failure(info, return_ok=True)
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from celery import current_app
 from celery.utils.saferepr import saferepr
+
+from rota.celery.apps import all_apps
 
 HEADERS = ("argsrepr", "kwargsrepr")
 
@@ -21,5 +22,5 @@ def mark_custom(body: Any, headers: dict[str, Any], **_: Any) -> None:
     for name, value in zip(HEADERS, body, strict=False):
         summary = headers.get(name)
         is_plain = not isinstance(summary, str) or summary == repr(value)  # much quicker than `saferepr`
-        if not is_plain and summary != saferepr(value, getattr(current_app.amqp, f"{name}_maxsize")):
+        if not is_plain and all(summary != saferepr(value, getattr(app.amqp, f"{name}_maxsize")) for app in all_apps()):
             headers[name] = CustomSummary(summary)

@@ -1,44 +1,34 @@
-"""The kombu transport of `rota+…` URLs. It only publishes: the worker claims jobs from the store itself."""
+"""The kombu transport of `rota+…` URLs. Only monitors consume from it: the worker claims jobs from the store itself."""
 
 from __future__ import annotations
 
-import logging
+import re
 from collections import deque
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from queue import Empty
 from typing import Any
 
-from celery import current_app
 from kombu import Producer, serialization
 from kombu.transport import virtual
+from kombu.utils import json
 from kombu.utils.encoding import ensure_bytes
 from kombu.utils.url import maybe_sanitize_url
 
 from rota import NotSupported, StoreUnavailable, __version__
+from rota.celery import event_log
+from rota.celery.apps import apps_at
 from rota.celery.control import NO_CONSUMERS, Control
 from rota.celery.message import Message
 from rota.celery.publisher import publish
+from rota.celery.redis_use import Client
 from rota.celery.settings import PREFIX, client, settings_of
 from rota.stores import open_store
 
-log = logging.getLogger("rota")
-
-NO_EVENTS = (
-    "Celery's events are not supported on Rota, so Flower, celery-exporter and other monitors would show nothing: "
-    "use `rota dashboard` and `rota metrics`"
-)
 _CONTROL = ".pidbox"
 """The end of the names of the exchanges and queues for control commands and their replies."""
 _replies: dict[str, deque[dict[str, Any]]] = {}
 """Unread replies by queue, of which each thread has one. Celery reads them on another connection than it sends on."""
-
-
-class EventsNotSupported(NotSupported, SystemExit):
-    """Ends a monitor. After any other exception, Flower and celery-exporter try again and serve empty pages meanwhile."""
-
-    def __init__(self, message: str) -> None:
-        super().__init__(message)
-        self.code = message
 
 
 class Channel(virtual.Channel):  # type: ignore[misc]
@@ -52,6 +42,8 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         self._url: str = connection.client.hostname or ""
         self._settings = settings_of(connection.client.transport_options)
         self._control = Control(self._url, self._settings)
+        self.monitors: dict[str, tuple[event_log.Reader, list[str]]] = {}
+        """The queues that are bound to the events, each with its routing keys."""
 
     def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
         headers, properties, body = message["headers"], message["properties"], ensure_bytes(message["body"])
@@ -64,7 +56,11 @@ class Channel(virtual.Channel):  # type: ignore[misc]
             for reply in self._control.run(command):
                 ticket = {"ticket": command["ticket"], "clock": 0}
                 Producer(self).publish(reply, serializer=_serializer(content[0]), headers=ticket, **command["reply_to"])
-        elif "task" in headers or exchange != current_app.conf.event_exchange:  # `check` reports that events are discarded
+        elif "task" not in headers and self._has_events(exchange):
+            events = serialization.loads(body, *content, accept=[content[0]])
+            for event in events if isinstance(events, list) else [events]:
+                event_log.sender_at(self._url).send(event)
+        else:
             # This process has just serialized the body, so it may read it.
             if (task := Message(headers, properties, *content, body).as_protocol_2([content[0]])) is None:
                 raise NotSupported(
@@ -79,7 +75,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         """Return the queues of a message. Bindings are not stored, so they come from the application's `task_queues`."""
         if not exchange:
             return [routing_key]
-        for queue in current_app.amqp.queues.values():
+        for queue in (each for app in apps_at(self._url) for each in app.amqp.queues.values()):
             if exchange in {each.exchange.name for each in (queue, *queue.bindings) if each.exchange is not None}:
                 if queue.exchange is not None and queue.exchange.type == "fanout":
                     raise NotSupported(f"{task} is sent to the broadcast exchange {exchange!r}: Rota has no broadcast queues")
@@ -92,27 +88,48 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         return queues
 
     def exchange_declare(self, exchange: str | None = None, type: str = "direct", *args: Any, **options: Any) -> None:
-        if exchange == current_app.conf.event_exchange:
-            return  # binding a queue to it is refused
-        if type not in ("direct", "topic", None) and not str(exchange).endswith(_CONTROL):
+        if type not in ("direct", "topic", None) and not str(exchange).endswith(_CONTROL) and not self._has_events(exchange):
             raise NotSupported(f"the exchange {exchange!r} is of type {type}: Rota has only direct and topic exchanges")
         super().exchange_declare(exchange, type, *args, **options)
 
-    def queue_bind(self, queue: str, exchange: str | None = None, *args: Any, **options: Any) -> None:
-        if exchange == current_app.conf.event_exchange:
-            log.critical(NO_EVENTS)
-            raise EventsNotSupported(NO_EVENTS)
-        super().queue_bind(queue, exchange, *args, **options)
+    def queue_bind(self, queue: str, exchange: str | None = None, routing_key: str = "", *args: Any, **options: Any) -> None:
+        if not self._has_events(exchange):
+            super().queue_bind(queue, exchange, routing_key, *args, **options)
+        elif queue not in self.monitors:
+            self.monitors[queue] = event_log.Reader(self._url), [routing_key]
+        else:
+            self.monitors[queue][1].append(routing_key)
+
+    def _has_events(self, exchange: str | None) -> bool:
+        return any(exchange == app.conf.event_exchange for app in apps_at(self._url))
+
+    def _next_event(self, queue: str) -> dict[str, Any]:
+        reader, patterns = self.monitors[queue]
+        while (event := reader.next()) is not None:
+            if _is_bound(key := event["type"].replace("-", "."), patterns):
+                message: dict[str, Any] = self.prepare_message(json.dumps(event), None, "application/json", "utf-8")
+                self._inplace_augment_message(message, "", key)
+                return message
+        raise Empty
+
+    @property
+    def client(self) -> Client:
+        return Client(self._control.size)
+
+    def conn_or_acquire(self, client: object = None) -> AbstractContextManager[Client]:
+        return nullcontext(self.client)
 
     def queue_declare(self, queue: str = "", passive: bool = False, **_: Any) -> _Declared:
         return _Declared(queue, self._control)
 
     def basic_consume(self, queue: str, *args: Any, **options: Any) -> Any:
-        if not (queue.endswith(_CONTROL) and ".reply." in queue):
+        if queue not in self.monitors and not (queue.endswith(_CONTROL) and ".reply." in queue):
             raise NotSupported(NO_CONSUMERS)
         return super().basic_consume(queue, *args, **options)
 
     def _get(self, queue: str, timeout: float | None = None) -> Any:
+        if queue in self.monitors:
+            return self._next_event(queue)
         if not queue.endswith(_CONTROL):
             raise NotSupported(NO_CONSUMERS)
         if not (replies := _replies.get(queue)):
@@ -123,7 +140,7 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         _replies.pop(queue, None)
 
     def _purge(self, queue: str) -> int:
-        return 0 if queue.endswith(_CONTROL) else self._control.purge(queue)
+        return 0 if queue.endswith(_CONTROL) or queue in self.monitors else self._control.purge(queue)
 
     def _queue_bind(self, *_: Any) -> None: ...
 
@@ -153,6 +170,7 @@ class _Declared:
 class Transport(virtual.Transport):  # type: ignore[misc]
     Channel = Channel
     can_parse_url = True
+    polling_interval = event_log.INTERVAL
     driver_type = driver_name = "rota"
     connection_errors = (*virtual.Transport.connection_errors, StoreUnavailable)
 
@@ -163,8 +181,8 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         return super().establish_connection()
 
     def drain_events(self, connection: Any, timeout: float | None = None) -> None:
-        """Deliver a reply to a control command. All are there once it is published, so there is nothing to wait for."""
-        super().drain_events(connection, timeout=0)
+        """Only a monitor waits. The replies to a control command are all there once it is published."""
+        super().drain_events(connection, timeout=timeout if any(each.monitors for each in self.channels) else 0)
 
     def as_uri(self, uri: str | None, include_password: bool = False, mask: str = "**") -> str:
         if not (uri and self.client.uri_prefix):
@@ -190,6 +208,15 @@ def _maybe_declare(producer: Any, entity: Any, *args: Any, **options: Any) -> An
 
 
 _kombus_maybe_declare, Producer.maybe_declare = Producer.maybe_declare, _maybe_declare
+
+
+def _is_bound(key: str, patterns: list[str]) -> bool:
+    """Match a routing key as a topic exchange does."""
+    words = {"*": r"\.[^.]+", "#": r"(\.[^.]+)*"}
+    return any(
+        re.fullmatch("".join(words.get(each) or re.escape(f".{each}") for each in pattern.split(".")), f".{key}")
+        for pattern in patterns
+    )
 
 
 def _serializer(content_type: str) -> str:

@@ -21,13 +21,15 @@ from celery.platforms import EX_FAILURE, EX_OK
 from kombu import Queue
 
 from rota import ConfigError, Rota, RotaError
-from rota.celery import beat, bootsteps, checks, django_connections, greenlets, inspection, mailbox, pool, solo
+from rota._utils.log_records import enable_own_loggers
+from rota.celery import beat, bootsteps, checks, django_connections, events, greenlets, inspection, mailbox, pool, solo
 from rota.celery.control import ALIVE_FOR, report_alive
+from rota.celery.event_log import MONITOR, sender_at
 from rota.celery.reporter import Reporter
 from rota.celery.runner import Runner
 from rota.celery.shutdown import Shutdown
 from rota.celery.store_errors import tolerating
-from rota.celery.values import values_at
+from rota.celery.values import store_at, values_at
 from rota.execution.isolation import fork_server
 from rota.execution.logs.capture import capturing_prints
 from rota.worker import Worker
@@ -43,6 +45,7 @@ _HEARTBEAT_INTERVAL = 2.0
 
 def run(controller: Any) -> None:
     """Stand in for `WorkController.start`. Raises `ConfigError` for what Rota cannot run."""
+    enable_own_loggers()
     celery, options = controller.app, controller.options
     kind = checks.pool_name(controller.pool_cls)
     if refused := list(checks.refusals(celery, kind, with_beat=bool(options.get("beat")), scheduler=controller.scheduler)):
@@ -65,6 +68,8 @@ def run(controller: Any) -> None:
         worker = _worker(controller, url, rota, queues, reporter, isolated=kind == "prefork")
         shutdown = stack.enter_context(Shutdown(controller, worker))
         stack.callback(celery.loader.shutdown_worker)
+        beats = _Heartbeats(controller, url)
+        stack.callback(beats.end)
         stack.callback(reporter.stop)
         declared = celery.amqp.queues
         controller.consumer.task_consumer = SimpleNamespace(queues=[declared.get(name) or Queue(name) for name in queues])
@@ -87,9 +92,9 @@ def run(controller: Any) -> None:
                 shutdown.stop(cold=False, exitcode=EX_FAILURE)
             if joined.event.is_set() and not is_ready:
                 is_ready = True
+                _start_mailbox(controller, worker, url, queues, shutdown, beats, stack)
                 stack.enter_context(bootsteps.running(controller, lambda: shutdown.is_cold, late=True))
-                _start_mailbox(controller, worker, url, queues, shutdown, stack)
-                _start_heartbeats(controller, worker, url, stack)
+                _start_heartbeats(controller, worker, url, beats, stack)
                 controller.on_consumer_ready(controller.consumer)
         controller.exitcode = EX_FAILURE if worker.trouble is not None else shutdown.exitcode or EX_OK
 
@@ -110,7 +115,7 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
     celery = controller.app
     (runner := Runner(celery, rota, url, controller.hostname, isolated=isolated)).declare()
     controller.reload = lambda *_, **__: runner.declare_new()  # tests call it after they have declared a task
-    beat.declare(celery, rota, queues[0] if controller.options.get("beat") else None)
+    beat.declare(celery, rota, url, queues[0] if controller.options.get("beat") else None)
     rota.lazy_store.loader = pool.loader(controller)
     is_solo = checks.pool_name(controller.pool_cls) == "solo"
     most, least = (1, 1) if is_solo else controller.autoscale or (int(controller.concurrency),) * 2
@@ -124,6 +129,7 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
     children.max_memory = (controller.max_memory_per_child or 0) * 1024 or None
     runner.consumer, runner.on_notice = controller.consumer, reporter.wake
     children.around_job, children.signal_for = runner.in_pool, partial(pool.signal_for, celery, url)
+    children.on_relay = sender_at(url).add
     if isolated:
         django_connections.close_before_fork()
     if isolated and pool.should_fork(controller):
@@ -140,31 +146,33 @@ def _prefetch(controller: Any, slots: int) -> int | None:
     return None if multiplier <= 0 or multiplier == DEFAULTS["worker_prefetch_multiplier"] else (multiplier - 1) * slots
 
 
-def _start_mailbox(controller: Any, worker: Worker, url: str, queues: list[str], shutdown: Shutdown, stack: ExitStack) -> None:
+def _start_mailbox(
+    controller: Any, worker: Worker, url: str, queues: list[str], shutdown: Shutdown, beats: _Heartbeats, stack: ExitStack
+) -> None:
     """Take control commands in a thread of their own, so that a slow one delays no heartbeat."""
     answer = partial(inspection.answer, controller, worker, queues)
 
     def serve() -> None:
         while not stopping.wait(mailbox.POLL_INTERVAL):
             with tolerating("the worker cannot read its control commands", kind=RotaError):
-                mailbox.serve(url, worker.id, answer, shutdown.request)
+                beats.set_monitored(mailbox.serve(url, worker.id, answer, shutdown.request))
 
     stopping = threading.Event()
     stack.callback(stopping.set)
     threading.Thread(target=serve, name="rota-celery-mailbox", daemon=True).start()
 
 
-def _start_heartbeats(controller: Any, worker: Worker, url: str, stack: ExitStack) -> None:
-    """Report that the worker is live: to the store for `inspect ping`, and to the receivers of `heartbeat_sent`."""
+def _start_heartbeats(controller: Any, worker: Worker, url: str, beats: _Heartbeats, stack: ExitStack) -> None:
+    """Report that the worker is live: for `inspect ping`, to monitors, and to the receivers of `heartbeat_sent`."""
 
     def report() -> None:
         with tolerating("the worker may stop replying to control commands", kind=RotaError):
             report_alive(url, worker.id)
+            getattr(store_at(url), "close_unused", lambda: None)()  # its threads have opened one each when they met
 
     actions: list[tuple[Callable[[], object], float]] = [(report, ALIVE_FOR / 4)]
-    if not controller.options.get("without_heartbeat"):
-        interval = controller.options.get("heartbeat_interval") or _HEARTBEAT_INTERVAL
-        actions.append((partial(signals.heartbeat_sent.send, sender=controller.consumer), interval))
+    if beats.interval is not None:
+        actions.append((beats.send, beats.interval))
     stopping = threading.Event()
     stack.callback(stopping.set)
     for action, interval in actions:
@@ -178,6 +186,34 @@ def _repeat(action: Callable[[], object], interval: float, worker: Worker, stopp
             action()
 
 
+class _Heartbeats:
+    """Sends the events about the worker itself."""
+
+    def __init__(self, controller: Any, url: str) -> None:
+        self._controller, self._url, options = controller, url, controller.options
+        self.interval = None if options.get("without_heartbeat") else options.get("heartbeat_interval") or _HEARTBEAT_INTERVAL
+        self._is_online = False
+
+    def set_monitored(self, is_monitored: bool) -> None:
+        events.set_monitored(self._url, is_monitored)
+        if is_monitored and not self._is_online:
+            self._event("online")
+        self._is_online = is_monitored
+
+    def send(self) -> None:
+        signals.heartbeat_sent.send(sender=self._controller.consumer)
+        self._event("heartbeat")
+
+    def end(self) -> None:
+        self._event("offline")
+        sender_at(self._url).flush()
+        events.set_monitored(self._url, False)
+
+    def _event(self, kind: str) -> None:
+        if self.interval is not None:
+            events.of_worker(self._url, self._controller.hostname, kind, self.interval)
+
+
 class _Joined(NullLiveness):
     """Learns that the worker has joined the store."""
 
@@ -189,6 +225,8 @@ class _Joined(NullLiveness):
     def joined(self, worker: str) -> None:
         if not self.event.is_set():
             with tolerating("the worker cannot check its access to results and revocations"):
-                values_at(self._url)  # a missing permission shows now, not with each task
+                # A missing permission shows now, not with each task. The first task may already ask for the active ones.
+                report_alive(self._url, worker)
+                events.set_monitored(self._url, values_at(self._url).get([MONITOR]) != [None])
             self._reporter.start()
             self.event.set()

@@ -20,7 +20,8 @@ class Active:
     `load` returns the real `Request`, if anyone reads an attribute.
     """
 
-    def __init__(self, task: str, load: Callable[[], Any]) -> None:
+    def __init__(self, job: str, task: str, load: Callable[[], Any]) -> None:
+        self._job = job
         self._task_name = task
         self._load = load
         self._started_at = time.time()
@@ -47,6 +48,11 @@ class Active:
 
     def __repr__(self) -> str:
         return repr(self._request)
+
+
+def start_times() -> dict[str, float]:
+    """Return when the job of each active task started."""
+    return {each._job: each._started_at for each in state.active_requests if isinstance(each, Active)}
 
 
 class _SnapshotSet(WeakSet[Any]):

@@ -50,6 +50,8 @@ class ScheduleRegistry:
         self.entries: dict[tuple[str, str], Entry] = {}
         """The schedules by task and name."""
         self.changes = 0
+        self.on_run: Callable[[NewJob], object] = lambda _: None
+        """Called with the job of each run that this process has enqueued."""
 
     def add(self, when: str | Timing, job: NewJob) -> None:
         """Register a schedule. Raises `ConfigError` for an invalid expression or a duplicate name."""
@@ -120,6 +122,8 @@ class ScheduleRegistry:
         _log_change(row, step.row)
         if inserted.existed:
             log.info("schedule %s of %s enqueues no job: job %s has its unique key", row.name, row.task, inserted.id)
+        else:
+            self.on_run(job)
 
 
 def warn_of_oversized_step(task: str, timing: Timing) -> None:

@@ -435,13 +435,13 @@ def test_what_cannot_work_is_refused_at_the_call():
 
 def test_check_names_what_is_refused_and_what_differs():
     other = Celery(backend="rpc://", set_as_current=False)
-    other.conf.update(worker_agent="my:Agent", worker_send_task_events=True, broker_transport_options={"visibility_timeout": 1})
+    other.conf.update(worker_agent="my:Agent", worker_pool_restarts=True, broker_transport_options={"visibility_timeout": 1})
     other.steps["consumer"].add(ConsumerStep)
     other.steps["worker"].add(type("Scaler", (StartStopStep,), {"requires": ("celery.worker.components:Pool",)}))
     other.task(name="own", Request="builtins:dict", soft_time_limit=1, shared=False)(eventually)
     refused = "\n".join(checks.refusals(other, "my:Pool", with_beat=False))
     assert all(each in refused for each in ("my:Pool", "rpc://", "worker_agent", "bootstep", "own Request"))
-    assert all(each in "\n".join(checks.differences(other)) for each in ("Flower", "visibility_timeout", "Celery's Pool"))
+    assert all(each in "\n".join(checks.differences(other)) for each in ("SIGHUP", "visibility_timeout", "Celery's Pool"))
     assert len(list(checks.pool_differences(other, "gevent", (4, 1)))) == 3
 
 
@@ -487,13 +487,13 @@ def test_check_names_what_it_does_not_know_to_work(monkeypatch, tmp_path):
 
 
 def test_check_takes_the_workers_flags():
-    flags = "-P gevent --time-limit 9 --soft-time-limit 5 -E -B --scheduler my:Own"
+    flags = "-P gevent --time-limit 9 --soft-time-limit 5 -O fair -B --scheduler my:Own"
     done = subprocess.run([*ROTA, "-A", "shop", "check", *flags.split()], capture_output=True, text=True, check=False)
     starts = [
         "refused: -B",
         "differs: the rate_limit",
         "differs: with the pool gevent, a soft",
-        "differs: --task-events",
+        "differs: --optimization",
         "note:",
     ]
     assert [line[: len(start)] for line, start in zip(done.stdout.splitlines(), starts, strict=True)] == starts

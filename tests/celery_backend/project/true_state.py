@@ -19,7 +19,7 @@ from celery.utils.collections import LimitedSet
 from kombu import Producer
 from ledger import RESULTS, app, echo, hang, read, time_out, touch
 
-from rota import MoveRefused, NotSupported, Rota, Transition
+from rota import MoveRefused, Rota, Transition
 from rota.admin import celery_jobs, where
 from rota.admin.bulk import change_all
 from rota.celery import transfer
@@ -167,12 +167,6 @@ def test_a_tasks_own_timeout_error_is_not_a_time_limit():
         process.terminate()  # it calls the failure hooks first
         process.wait(60)
     assert type(result.result) is TimeoutError
-
-
-def test_events_end_their_monitor():
-    with app.connection() as connection, pytest.raises(SystemExit, match="events are not supported") as raised:
-        app.events.Receiver(connection).capture(limit=1)
-    assert isinstance(raised.value, NotSupported)
 
 
 @pytest.fixture

@@ -77,8 +77,15 @@ SignalFor = Callable[[Attempt], StopSignal | None]
 class Child:
     """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
 
-    def __init__(self, index: int = 0, fork_server: ForkServer | None = None, signal_for: SignalFor | None = None) -> None:
+    def __init__(
+        self,
+        index: int = 0,
+        fork_server: ForkServer | None = None,
+        signal_for: SignalFor | None = None,
+        on_relay: Callable[[Any], object] = lambda _: None,
+    ) -> None:
         self.index = index
+        self._on_relay = on_relay
         self._fork_server = fork_server
         self._signal_for = signal_for
         self._signalled: StopSignal | None = None
@@ -107,7 +114,9 @@ class Child:
             return None if (process := self._process) is None else process.pid
         return None
 
-    def perform(self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock) -> Outcome:
+    def perform(
+        self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock, given: object = None
+    ) -> Outcome:
         """Run the job in the process until it ends, or kill the process when the job must stop.
 
         `on_start` is called when the task function starts, so process startup and imports do not count as the job's time. They
@@ -120,7 +129,7 @@ class Child:
         try:
             if (released := self._start_or_release(attempt)) is not None:
                 return released
-            end = self._send(attempt, start_deadline)
+            end = self._send(attempt, start_deadline, given)
             asked_to_stop = False
             while end is None:
                 if attempt.stop is not None and not asked_to_stop and self._pipe is not None:
@@ -268,7 +277,7 @@ class Child:
             log.warning("%s, so this isolated process is spawned and imports the app", error)
             return None
 
-    def _send(self, attempt: Attempt, start_deadline: float) -> End | None:
+    def _send(self, attempt: Attempt, start_deadline: float, given: object) -> End | None:
         """Send the job once the process is ready, or return the end of an attempt that must stop first.
 
         The process imports the program's main module first. If that hangs, sending large arguments earlier would block.
@@ -279,7 +288,7 @@ class Child:
                 task = attempt.task
                 setting = (source_of(task), attempt.worker, LogSettings.current(), task.log_mode, task.strict_steps)
                 others = [each.job for each in attempt.others if attempt.batch and each.job.id not in attempt.batch.outcomes]
-                request: JobRequest = (attempt.job_as_of_now(), None if setting == self._setting else setting, others)
+                request: JobRequest = (attempt.job_as_of_now(), None if setting == self._setting else setting, others, given)
                 self._ready = False
                 self._jobs += 1
                 self._pipe.send_bytes(pickle.dumps(request))  # `send` builds a pickler for each call
@@ -321,6 +330,8 @@ class Child:
         match kind:
             case "started":
                 on_start(attempt)
+            case "relayed":
+                self._on_relay(payload)
             case "ending":
                 self._reply_to_ending(attempt, returned=payload)
             case "load_failed":

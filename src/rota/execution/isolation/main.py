@@ -45,8 +45,8 @@ SendMessage = Callable[[str, str, object], None]
 
 Setting = tuple[TaskSource, str, LogSettings, LogMode, StrictSteps]
 """What a process needs to run a job: the task's source, the worker's id and log settings, `job_logs` and `strict_steps`."""
-JobRequest = tuple[Claimed, Setting | None, list[Claimed]]
-"""A job, its setting unless that is the previous job's, and the other items of its batch."""
+JobRequest = tuple[Claimed, Setting | None, list[Claimed], object]
+"""A job, its setting unless that is the previous job's, the other items of its batch, and the value for `given`."""
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
@@ -58,6 +58,8 @@ _STACK_INTERVAL = 0.25
 
 before_exit: list[Callable[[], object]] = []
 """Called in reverse order after the last job, before the process waits for its threads."""
+given: Any = None
+"""What the pool's `around_job` has yielded for the running job."""
 _running: _ForwardingAttempt | None = None
 _runtimes: set[Runtime] = set()
 """The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
@@ -180,6 +182,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     """
     import multiprocessing
 
+    global given
     for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
         install_handler(number, _ignore_signal)
     lead_tree()
@@ -203,7 +206,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
             break
         if request is None:
             break
-        job, changed, others = request
+        job, changed, others, given = request
         if changed is not None:
             setting = changed
         _perform(job, others, setting, pipe, send, forwarder, start_method)
@@ -213,6 +216,14 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
         runtime.close()
     caller_loop.close()
     _stop_executors()
+
+
+def relay(payload: object) -> bool:
+    """Pass a value to the pool's `on_relay`. Return `False` outside a job, when the worker does not listen."""
+    if (attempt := _running) is None or os.getpid() != attempt._pid:
+        return False
+    attempt._send("relayed", attempt.job.id, payload)
+    return True
 
 
 def _send_stacks(send: SendMessage) -> None:

@@ -36,8 +36,10 @@ class ChildPool:
         self.prestart_timeout = child_process.START_TIMEOUT
         """Seconds after which `prestart` kills a process that is not ready."""
         self.signal_for: SignalFor | None = None
-        self.around_job: Callable[[Attempt], AbstractContextManager[object]] = nullcontext
-        """Entered in the worker's own process while an isolated one has the job."""
+        self.around_job: Callable[[Attempt], AbstractContextManager[object]] = lambda _: nullcontext()
+        """Entered in the worker's own process while an isolated one has the job. Its value becomes `main.given` there."""
+        self.on_relay: Callable[[Any], object] = lambda _: None
+        """Gets the values that a job passes to `main.relay`."""
         self._by_index: dict[int, Child] = {}
         self._idle: dict[Child, set[str]] = {}
         """Each idle process and the tasks that it has run, most recently used last."""
@@ -67,10 +69,10 @@ class ChildPool:
 
     def perform(self, attempt: Attempt, on_start: Callable[[Attempt], object] = Attempt.start_clock) -> Outcome:
         """Run the job in an idle or new process. See `Child.perform`."""
-        with self.around_job(attempt):
+        with self.around_job(attempt) as given:
             child, tasks = self._take(attempt.task.name)
             try:
-                return child.perform(attempt, on_start)
+                return child.perform(attempt, on_start, given)
             except BaseException:
                 child.kill()
                 raise
@@ -143,5 +145,5 @@ class ChildPool:
     def _new_child(self) -> Child:
         """The caller holds the lock."""
         index = next(each for each in count() if each not in self._by_index)
-        self._by_index[index] = child = Child(index, self.fork_server, self.signal_for)
+        self._by_index[index] = child = Child(index, self.fork_server, self.signal_for, self.on_relay)
         return child

@@ -143,6 +143,9 @@ class PostgresDatabase:
         name, text = "0000_schema", f"create schema if not exists {self._queries.quoted};"
         return [(name, text), *((name, self._queries.qualify(_portable(text))) for name, text in script(self.kind))]
 
+    def close_unused(self) -> None:
+        self._pool.close_unused()
+
     def key_values(self) -> KeyValues:
         self.open()
         return open_key_values(self._pool, self._queries)

@@ -17,7 +17,7 @@ def open_key_values(pool: Pool, queries: Queries) -> SqlKeyValues:
 
     def run(statement: str, *params: object) -> list[Any]:
         statement = statement.replace("?", "%s").replace("rota_celery", table.replace("%", "%%") if params else table)
-        with pool.session(queries) as session:
+        with pool.session(queries, "generic") as session:
             cursor = session.driver().execute(statement.encode(), params or None, prepare=False)
             return list(cursor.fetchall()) if cursor.description else []
 

@@ -124,6 +124,10 @@ class Pool:
 
     close_idle = close
 
+    def close_unused(self) -> None:
+        for pipeline in self._connections.take_unused():
+            pipeline.close()
+
     def translate_error(self, error: psycopg.Error) -> StoreError:
         if error.sqlstate == READ_ONLY:
             self.close()  # after a failover only a new connection reaches the new primary

@@ -101,6 +101,10 @@ class Connections:
 
     close_idle = close
 
+    def close_unused(self) -> None:
+        for connection in self._pool.take_unused():
+            connection.close()
+
     def translate_error(self, error: redis.RedisError) -> StoreError:
         if error_code(error) in ("READONLY", "MOVED", "CLUSTERDOWN"):
             self.close()  # another node may be the primary now, and only a new connection can reach it

@@ -100,6 +100,13 @@ def at_exit(resource: Closable) -> None:
     _registered.add(resource)
 
 
+def close_unused() -> None:
+    """Close this process's connections to servers that have been idle since the last call."""
+    for reference in vars(_registered)["data"].copy():  # another thread may be adding one
+        if (close := getattr(reference(), "close_unused", None)) is not None:
+            close()
+
+
 @atexit.register
 def _close_all() -> None:
     for resource in list(_registered):

@@ -42,6 +42,8 @@ class ConnectionPool(Generic[K, W]):
         self._lock = threading.Lock()
         self._available = threading.Condition(self._lock)
         self._idle: dict[K, list[W]] = {kind: [] for kind in self._kinds}
+        self._unused: set[int] = set()
+        """The ids of the connections that have been idle since the last `take_unused`."""
         self._open = 0
         """The number of connections that are idle, in use or about to be opened."""
         self._waiting = 0
@@ -85,6 +87,7 @@ class ConnectionPool(Generic[K, W]):
             if generation != self._generation:
                 return False
             self._idle[kind].append(connection)
+            self._unused.discard(id(connection))
             self._notify_waiter()
             return True
 
@@ -104,6 +107,16 @@ class ConnectionPool(Generic[K, W]):
             self._open -= len(idle)
             self._available.notify_all()
             return idle
+
+    def take_unused(self) -> list[W]:
+        """Remove and return the connections that have been idle since the last call, for the caller to close."""
+        self._after_fork()
+        with self._lock:
+            unused = [each for idle in self._idle.values() for each in idle if id(each) in self._unused]
+            self._idle = {kind: [each for each in idle if id(each) not in self._unused] for kind, idle in self._idle.items()}
+            self._unused = {id(each) for idle in self._idle.values() for each in idle}
+            self._open -= len(unused)
+            return unused
 
     def move_idle_to(self, other: ConnectionPool[K, W]) -> None:
         """Move the idle connections to a new pool that is not in use yet."""

@@ -457,6 +457,10 @@ class SqlStore:
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         return SqlReader(self._database).find(which, limit, before)
 
+    def close_unused(self) -> None:
+        """Close the connections to a server that have been idle since the last call."""
+        getattr(self._database, "close_unused", lambda: None)()
+
     def key_values(self) -> KeyValues:
         if self._key_values is None:
             self._key_values = self._database.key_values()

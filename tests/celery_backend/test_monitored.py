@@ -1,0 +1,98 @@
+"""Monitors, and what else a whole deployment needs: its checks, logs and connections."""
+
+import subprocess
+
+import psycopg
+import pytest
+
+from celery_backend import environments
+from celery_backend.test_applications import ENVIRONMENT, run, run_tests
+from support.stores import fresh_database, fresh_url, only_full
+from support.workers import eventually
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+APP = """
+import logging.config, os, time
+import rota.celery
+from celery import Celery
+logging.config.dictConfig({"version": 1, "disable_existing_loggers": True})
+app = Celery("shop", broker=os.environ["BROKER"])
+app.conf.worker_proc_alive_timeout = 60
+
+@app.task
+def work(follow):
+    if follow:
+        work.delay(False)
+    time.sleep(0.3)
+    logging.getLogger("rota").error("a line of %s", "Rota's")
+"""
+ROUTES = """
+import os, threading
+import pytest, rota.celery
+from celery import Celery
+from kombu import Exchange, Queue
+app = Celery("shop", broker=os.environ["BROKER"])
+app.conf.task_queues = [Queue("video", Exchange("media", "topic"), routing_key="media.#")]
+thread = threading.Thread(target=lambda: app.send_task("cut", exchange="media", routing_key="media.video"))
+thread.start()
+thread.join()
+client = app.broker_connection().channel().client
+assert (client.llen("video"), client.llen("video\\x06\\x163"), hasattr(client, "lrange")) == (1, 0, False)
+with pytest.raises(rota.NotSupported, match="Rota.*message_count"):
+    client.lrange("video", 0, -1)
+"""
+CHECKED = """
+import redis
+from celery import Celery, signals
+app = Celery("shop", broker="redis://localhost:1/0")
+
+@signals.import_modules.connect
+def check(**_):
+    assert app.broker_connection().channel().client.{call} == 0
+
+def later():
+    url = app.conf.broker_url
+    redis.Redis.from_url(url).llen("celery")
+    redis.from_url("redis://cache").llen("visits")
+"""
+
+
+@pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "redis"), only_full("5.6", "postgres"), ("5.7", "sqlite")])
+def test_monitors_see_workers_and_tasks(version, kind, request, tmp_path, monkeypatch):
+    # It pins old versions of other packages, so it has an environment of its own.
+    monkeypatch.setitem(ENVIRONMENT, "EXPORTER", str(environments.python(version, ("prometheus-exporter-celery",))))
+    with fresh_url(kind, request, tmp_path) as url:
+        run_tests(version, "monitored.py", url, tmp_path)
+
+
+def test_connections_do_not_grow_with_the_pool_and_rota_keeps_its_loggers(request, tmp_path):
+    python, log = environments.python("5.7"), tmp_path / "worker.log"
+    (tmp_path / "shop.py").write_text(APP)
+    with fresh_database("postgres", request, tmp_path) as url:
+        run(tmp_path, python, "-c", "import shop\nfor _ in range(12): shop.work.delay(True)", BROKER=f"rota+{url}")
+        command = [python, "-m", "celery", "-A", "shop", "worker", "-c", "6", "-l", "info", "-f", log]
+        with subprocess.Popen(command, cwd=tmp_path, env=ENVIRONMENT | {"BROKER": f"rota+{url}"}) as worker:
+            try:
+                eventually(lambda: log.exists() and log.read_text().count("a line of Rota's") == 24)
+                count = "select count(*) - 1 from pg_stat_activity where datname = current_database()"
+                with psycopg.connect(url, autocommit=True) as connection:
+                    eventually(lambda: connection.execute(count).fetchone()[0] <= 6)
+            finally:
+                worker.terminate()
+    assert "MainProcess] worker " in log.read_text()
+
+
+def test_a_call_from_a_thread_is_routed_and_its_queue_has_a_length(tmp_path):
+    run(tmp_path, environments.python("5.7"), "-c", ROUTES, BROKER=f"rota+sqlite:///{tmp_path}/jobs.db")
+
+
+@pytest.mark.parametrize(("call", "status"), [('llen("celery")', 0), ("dbsize()", 1)])
+def test_check_finds_code_that_takes_the_broker_for_redis(tmp_path, call, status):
+    (tmp_path / "shop.py").write_text(CHECKED.format(call=call))
+    command = [environments.python("5.7"), "-m", "rota", "celery", "-A", "shop", "check"]
+    done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, check=False)
+    assert (done.returncode, "has llen but not dbsize" in done.stdout) == (status, bool(status)), done.stdout + done.stderr
+    found = sorted(" ".join(line.split()[1:3]) for line in done.stdout.splitlines() if line.startswith("differs: shop.py"))
+    assert found == ["shop.py:12 passes", "shop.py:12 reads"]
+    assert "broker_url is not Rota's yet" in done.stdout
