@@ -75,7 +75,11 @@ def test_the_guide_moves_an_application_over_and_back(request, tmp_path):
     programs, page = environments.python("5.7").parent, GUIDE.read_text("utf-8")
     with serving(listen="tcp") as redis, fresh_url("postgres", request, tmp_path) as url, Rota(url) as store:
         page = page.replace("redis://localhost:6379/0", redis.url()).replace("postgresql://localhost/shop", url)
-        commands = [shlex.split(line) for line in re.findall(r"^\$ (.*)", page, re.MULTILINE)]
+        commands = [
+            shlex.split(line)
+            for line in re.findall(r"^\$ (.*)", page, re.MULTILINE)
+            if "flower" not in line and "src.cli" not in line
+        ]
         check, move_over, rotas_worker, move_back, celerys_worker = ([programs / name, *rest] for name, *rest in commands)
         before = (
             f"import celery\napp = celery.Celery(broker={redis.url()!r})\n"

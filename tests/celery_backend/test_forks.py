@@ -51,8 +51,8 @@ def fill(name):
     fill_buffers(name, TRACER)
     return is_forked()
 """
-FAILS_IN_THE_POOL = """
-@signals.worker_process_init.connect
+LOSES_THE_STORE = """
+@signals.worker_init.connect
 def lose_the_store(**_):
     from rota.celery.revocations import revocations_at
     revocations_at(os.environ["URL"].removeprefix("rota+"))._url = os.environ["UNAVAILABLE"]
@@ -99,6 +99,6 @@ def test_a_native_thread_makes_the_pool_spawn(tmp_path):
 
 
 def test_a_task_that_is_snoozed_for_a_store_error_is_logged(tmp_path):
-    with working(tmp_path, APP + FAILS_IN_THE_POOL, UNAVAILABLE=f"unix://{tmp_path}/none") as value_of:
+    with working(tmp_path, APP + LOSES_THE_STORE, UNAVAILABLE=f"unix://{tmp_path}/none") as value_of:
         value_of("is_forked.delay()")
         eventually(lambda: "tasks are snoozed" in (tmp_path / "log.txt").read_text(), 60)
