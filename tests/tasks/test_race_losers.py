@@ -231,7 +231,12 @@ def test_a_loser_that_is_not_cancelled_takes_no_message_in_silence(app, monkeypa
 
 
 def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
-    load = Journal.load
+    load, turn = Journal.load, Replay.turn
+
+    async def after_the_loser(self, call):
+        while len(job.steps()) < 2:  # noqa: ASYNC110
+            await asyncio.sleep(0.001)
+        await turn(self, call)
 
     def slow_for_the_second_call(self, **options):
         time.sleep(0.05 * self.is_loaded)
@@ -239,11 +244,14 @@ def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
 
     @app.task
     async def ask() -> None:
-        await race(current_job().astep("work", asyncio.sleep, 0.1), current_job().areceive("stop"))
+        await race(current_job().astep("work", str), current_job().areceive("stop"))
         await current_job().asleep("replay", 60)
 
     job = ask.enqueue()
-    app.drain()
+    with monkeypatch.context() as patch:  # the winner is saved first, and returns once the loser is saved too
+        patch.setattr(Replay, "turn", after_the_loser)
+        app.drain()
+    assert [step.name for step in job.steps()] == ["work", "stop", "replay"]
     monkeypatch.setattr(Journal, "load", slow_for_the_second_call)
     monkeypatch.setattr(Replay, "timeout", 0.1)
     drain_through(app, minutes=2)
