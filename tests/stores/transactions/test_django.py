@@ -160,6 +160,15 @@ def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_
     assert (first.refresh().status, first.result()) == (State.SUCCEEDED, ["hello", "bye"])
 
 
+def test_a_store_elsewhere_gets_a_message_to_a_key_after_the_commit(sqlite_shop: Shop) -> None:
+    chat = sqlite_shop.app.task(name="chat", keep_result=True)(lambda: current_job().receive_next("turn"))
+    with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
+        job = chat.using(key="chat").post("turn", "hello")
+        assert (job is not None, sqlite_shop.app.jobs()) == (True, [])
+    sqlite_shop.app.drain()
+    assert [each.result() for each in sqlite_shop.app.jobs()] == ["hello"]
+
+
 def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
     job = sqlite_shop.send_receipt.enqueue(1)
     assert (job.signal("end", 1), job.post("turn", 1, id="first")) == (True, True)
