@@ -184,3 +184,25 @@ def test_the_message_of_the_loser_of_a_race_goes_to_the_next_job(app):
     assert (job.refresh().status, len(app.jobs())) == ("succeeded", 2)
     [successor] = [each for each in app.jobs() if each.id != job.id]
     assert ("item #1" in [step.name for step in successor.steps() if not step.pending], warnings(job)) == (True, [])
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("eager", [False, True])
+def test_the_items_after_a_checkout_go_into_a_new_cart(store_url, eager):
+    with Rota(store_url, clock=Clock(), eager=eager) as app:
+        carts = []
+
+        @app.task
+        def cart() -> None:
+            job, items = current_job(), []
+            with suppress(WaitTimeout):
+                while job.wait_any("item", "checkout", timeout=60) == "item":
+                    items.append(job.receive_next("item", str))
+                job.receive_next("checkout")
+            job.step("order", carts.append, items)
+
+        for message in [("item", "a"), ("checkout",), ("item", "b"), ("item", "c"), ("checkout",), ("item", "d")]:
+            cart.using(key="ada").post(*message)
+        if not eager:
+            drain_through(app, minutes=5)
+        assert carts == ([["a"], [], ["b"], ["c"], [], ["d"]] if eager else [["a"], ["b", "c"], ["d"]])
