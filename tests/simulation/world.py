@@ -111,6 +111,7 @@ class World(logging.Handler):
         """Like `workers`, with those that are stopping."""
         self._saved: set[tuple[str, str]] = set()
         """The job id and the name of each step that has returned."""
+        self._served: list[tuple[Link, Run]] = []
         self._sent: dict[str, int] = {}
         """By key, how many messages have been posted to it."""
         self._name = f"workload {workload}, seed {seed}"
@@ -273,6 +274,8 @@ class World(logging.Handler):
     def stop(self, link: Link, timeout: float) -> None:
         self.counts["shutdowns"] += 1
         self._stopped.add(link)
+        for each, run in self._served:  # an attempt with steps reads the store after its task has returned
+            run.abandoned |= each is link and self.promises.holds(run)
         self.kernel.spawn(link.process, partial(self.workers.pop(link).request_stop, timeout))
 
     @contextmanager
@@ -464,6 +467,7 @@ class World(logging.Handler):
 
     def _serve(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Read up to two messages, and take a while to end."""
+        self._served.append((link, run))
         with suppress(WaitTimeout):
             for _ in range(2):
                 current_job().receive_next("turn", int, timeout=0.2)
