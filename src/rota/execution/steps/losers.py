@@ -65,4 +65,4 @@ class Losers:
             )
 
     def _is_forsaken(self, call: Call) -> bool:
-        return call in self._overtaken and not blocking.is_awaited(call.flow)
+        return call in self._overtaken and not (self._run.has_ended or blocking.is_awaited(call.flow))
