@@ -95,3 +95,17 @@ def _variables(error: BaseException | None) -> set[str]:
         names.update(trace.tb_frame.f_locals)
         trace = trace.tb_next
     return names
+
+
+def test_a_coroutine_job_that_returns_leaves_no_cycle() -> None:
+    tasks = []
+    with Rota("memory://") as app:
+
+        @app.task(name="returns")
+        async def returns() -> None:
+            tasks.append(weakref.ref(asyncio.current_task()))
+
+        with working(app):
+            for _ in range(3):  # the loop may still refer to its last task
+                returns.enqueue().wait()
+            assert tasks[0]() is None

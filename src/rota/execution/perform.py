@@ -34,6 +34,9 @@ from rota.rules.outcomes import Raised
 from rota.tasks.current_job import CurrentJob, enter
 from rota.tasks.hooks import Hook
 
+_ENDED_TASK = object()
+"""Replaces a job's asyncio task, whose context refers back to the job. Collecting that cycle took a quarter of an empty job."""
+
 
 def perform(attempt: Attempt, context: Context | None = None) -> Outcome:
     """Run a synchronous task function in a copy of this or the current context. Never raises, whatever the task does."""
@@ -66,6 +69,9 @@ async def aperform(attempt: Attempt) -> Outcome:
         return _returned(attempt, value, batch, continuation)
     except BaseException as error:  # noqa: BLE001  # nor must its cancellation
         return _failed(attempt, error)
+    finally:
+        if attempt.step_run is None and attempt.flow is not None:
+            attempt.flow = _ENDED_TASK
 
 
 def _perform(attempt: Attempt) -> Outcome:

@@ -10,17 +10,18 @@ import os
 import struct
 import sys
 from collections.abc import Callable
-from functools import cache
+from functools import cache, lru_cache
 
 _AT_FDCWD = -100
 _STATX_INO = 0x100
 _STATX = struct.Struct("I28xQ96xII112x")
 """`struct statx`, which is the same on all architectures: the mask, the inode, and the device's major and minor numbers."""
+_encoded = lru_cache(64)(os.fsencode)
 
 
 def quiet_file_id(path: str) -> tuple[int, int] | None:
     """Return the device and the inode as `os.stat` does, or `None` if the file or statx is unavailable."""
-    found = _statx()(os.fsencode(path))
+    found = _statx()(_encoded(path))
     if found is None:
         return None
     mask, inode, major, minor = _STATX.unpack(found)

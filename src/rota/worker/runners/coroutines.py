@@ -133,19 +133,24 @@ class Coroutines:
         for attempt in attempts:
             run = self._run(attempt, loop, is_borrowed)
             task = loop.create_task(run, context=self._environment.context.copy(), name=attempt.job.task)
-            self._tasks.add(task)
-            task.add_done_callback(self._tasks.discard)
+            if not task.done():  # as an eager one may be
+                self._tasks.add(task)
             if is_borrowed:
                 self._environment.jobs.add(task)
                 task.add_done_callback(self._environment.jobs.discard)
 
     async def _run(self, attempt: Attempt, loop: asyncio.AbstractEventLoop, is_borrowed: bool) -> None:
-        with self._lock:
-            if attempt not in self._queued:  # it was released while the loop was blocked
-                return
-            self._queued.remove(attempt)
-            self._started[attempt] = loop
-        outcome = await self._perform(attempt, loop)
+        task = asyncio.current_task()
+        assert task is not None
+        try:
+            with self._lock:
+                if attempt not in self._queued:  # it was released while the loop was blocked
+                    return
+                self._queued.remove(attempt)
+                self._started[attempt] = loop
+            outcome = await self._perform(attempt, task, loop)
+        finally:
+            self._tasks.discard(task)  # a done callback would take the loop another turn
         if is_borrowed and isinstance(outcome, Failed | Again) and not attempt.interrupted and self._environment.ended:
             outcome = _LOOP_ENDED
         kept = self._slots.end(attempt, outcome)
@@ -156,15 +161,16 @@ class Coroutines:
         if next_attempt.task.on_loop and not (is_borrowed and self._environment.ended):
             with self._lock:
                 self._queued.add(next_attempt)
-            loop.call_soon(self._launch, [next_attempt])
+            if loop.get_task_factory() is None:
+                self._launch([next_attempt])
+            else:  # an eager task would start inside this one
+                loop.call_soon(self._launch, [next_attempt])
             self.watchdog.wake()
         else:
             self._slots.start([next_attempt])
 
-    async def _perform(self, attempt: Attempt, loop: asyncio.AbstractEventLoop) -> Outcome:
+    async def _perform(self, attempt: Attempt, task: asyncio.Task[None], loop: asyncio.AbstractEventLoop) -> Outcome:
         # Set this before checking whether the job should stop, so that a later stop request can cancel it.
-        task = asyncio.current_task()
-        assert task is not None
         attempt.on_interrupt(partial(_call_soon, loop, task.cancel))
         try:
             self._slots.check_lease(attempt)

@@ -236,9 +236,13 @@ local function record_attempt(id, job, outcome, took, kind, message, trace, caus
   if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
   if call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace)) > 100 then
-    local old = call('LINDEX', attempts_key(id), -101)
-    local ended = cmsgpack.unpack(old)[5]
-    if ended == 'snoozed' or ended == 'released' then call('LREM', attempts_key(id), 1, old) end
+    local ended = cmsgpack.unpack(call('LRANGE', attempts_key(id), -101, -101)[1])[5]
+    if ended == 'snoozed' or ended == 'released' then -- users' ACLs may lack the commands that remove from a list
+      local records = call('LRANGE', attempts_key(id), 0, -1)
+      table.remove(records, #records - 100)
+      call('DEL', attempts_key(id))
+      call_batched('RPUSH', attempts_key(id), records)
+    end
   end
 end
 
