@@ -7,14 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from rota import Abandon, Cron, Rota
+from rota import Abandon, Cron, Retry, Rota
 from rota._utils.clock import SECOND
 from rota.admin import where
 from rota.model import Activity, ClaimRequest, ScheduleRow, Start, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules.health import Period, expiring_tasks, problems, retained_period
 from rota.rules.outages import TaskHealth, is_outage, usual_rates
-from rota.rules.settings import Keep
 from rota.rules.wait_limits import WaitLimits
 from support.app_helpers import claimed, joined
 from support.apps import Clock, clock
@@ -243,7 +242,7 @@ def test_retrying_all_jobs_successfully_ends_an_outage(app: Rota, clock: Clock) 
     clock.forward(60)
     app.change_all("retry", where("failed"))
     app.drain()
-    assert severities(app, "failing") == ["warning"]
+    assert severities(app, "failing") == []
 
 
 def test_failures_that_may_not_have_been_kept_are_an_outage(tmp_path: Path, clock: Clock) -> None:
@@ -254,10 +253,11 @@ def test_failures_that_may_not_have_been_kept_are_an_outage(tmp_path: Path, cloc
         assert severities(app, "failing") == severities(without_tasks, "failing") == ["critical"]
 
 
-@pytest.mark.parametrize(("usual", "own", "expected"), [("1h", ..., True), (None, "1h", True), ("1h", None, False)])
-def test_an_outage_states_that_pruning_will_end_it(clock: Clock, usual: str | None, own: Keep, expected: bool) -> None:
-    with Rota("memory://", clock=clock, keep_failed=usual) as app:
-        app.task(name="charge", retry=False, keep_failed=own)(lambda: 1 / 0).enqueue_many([()] * 3)
-        app.drain()
-        [problem] = app.check(jobs=True)
-        assert (problem.severity, "keep_failed" in problem.text) == ("critical", expected)
+def test_jobs_that_poll_are_not_failing(app: Rota) -> None:
+    @app.task
+    def poll() -> None:
+        raise Retry(after=30)
+
+    poll.enqueue_many([()] * 20)
+    app.drain()
+    assert severities(app, "failing") == []

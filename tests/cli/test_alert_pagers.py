@@ -117,6 +117,33 @@ def test_the_urls_own_key_is_a_prefix(service: Service) -> None:
     assert [key.partition("-")[0] for key in set(service.keys())] == ["staging"] * 2
 
 
+@pytest.mark.parametrize("url", [OPSGENIE, "jira://key"])
+@pytest.mark.parametrize(("options", "priority"), [("", "P1"), ("?priority=p3", "P3")])
+def test_an_outage_has_its_task_in_the_title_and_the_highest_priority(
+    service: Service, url: str, options: str, priority: str
+) -> None:
+    service.round(url + options, "pay")
+    alert = json.loads(service.requests[0].partition(" ")[2])
+    assert (alert["message"], alert["priority"]) == ("Rota on web1: critical: failing (task pay)", priority)
+
+
+@pytest.mark.parametrize(
+    ("url", "ends"),
+    [
+        (f"spike://{'a' * 32}", 0),
+        ("betterstack://token/ops@example.com", 0),
+        ("github://token@shop/ops", 0),
+        (f"{OPSGENIE}?action=new", 0),
+        ("splunk://routing@key?action=critical", 0),
+        ("github://token@shop/ops/issues/7", 2),
+    ],
+)
+def test_a_service_that_cannot_resolve_an_incident_gets_no_second_one(service: Service, url: str, ends: int) -> None:
+    for failing in (("pay",), ("mail",), ()):
+        service.round(url, *failing)
+    assert [sum(word in request for request in service.requests) for word in ("CRITICAL failing", "RESOLVED")] == [2, ends]
+
+
 def test_the_test_message_reaches_a_pager_that_drops_notices(service: Service) -> None:
     Call()("check", "--test-notify", "--notify", OPSGENIE)
     assert ["test message" in request for request in service.requests] == [True]

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from rota import Abandon, Cron, Limit, Retry, Rota
+from rota import Abandon, Cron, Limit, Retry, Rota, Snooze
 from rota._utils.clock import SECOND
 from rota.admin import where
 from rota.alerts.messages import Message, compose
@@ -18,9 +18,10 @@ from rota.alerts.state_file import Saved, StateFile
 from rota.alerts.watcher import Watcher
 from rota.execution.history import HistoryRecorder
 from rota.metrics import exposition
+from rota.model import TransferLock
 from rota.rules.alerts import Policy
 from rota.testing import Clock
-from support.app_helpers import joined
+from support.app_helpers import claimed, joined
 
 pytestmark = pytest.mark.filterwarnings("ignore:.imghdr. is deprecated")  # Apprise imports it
 
@@ -36,7 +37,7 @@ class Unsaved(StateFile):
 class Site:
     """A deployment with the task `work`, its watcher, and the target to which that sends."""
 
-    key, label, is_pager = "", "", True
+    key, label, is_pager, resolves = "", "", True, True
 
     def __init__(self, stack: ExitStack, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.clock, self.minute = Clock("2030-01-01T00:00:00Z"), 0
@@ -44,7 +45,7 @@ class Site:
         self.error: Exception | None = None
         self.sent: list[tuple[str, int]] = []
         self.marked = 0
-        self._stack, self._folder = stack, folder
+        self._stack, self._folder, self.monkeypatch = stack, folder, monkeypatch
         monkeypatch.setattr("rota.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
 
     def start(self, *, app: dict[str, Any] | None = None, **options: Any) -> Any:
@@ -186,8 +187,8 @@ def retries_are_cancelled(site: Site) -> None:
     site.run(3)
 
 
-def all_codes_expire(site: Site) -> None:
-    work = site.start(expires=30)
+def all_codes_expire(site: Site, **app: Any) -> None:
+    work = site.start(app=app, expires=30)
     jobs(work, 5)()
     site.mark()
     site.run(3)
@@ -296,13 +297,141 @@ def deploy(site: Site, *schedules: tuple[str, str], **worker: Any) -> None:
     site.run(5, drains=False)
 
 
+def last_worker_stops(site: Site, task: str, queue: str) -> None:
+    """Its queue has no worker, or its task is unknown. Nothing else can be wrong once the job is not due."""
+    site.start()
+    job = site.app.named(task).using(queue=queue, delay=1_800 * (task != "work")).enqueue()
+    site.worker(minutes=6, queues=["default"])
+    site.run(10, drains=False)
+    job.cancel()
+    site.run(3, drains=False)
+
+
+def problem_is_hidden(site: Site, hide: Callable[[Rota], object]) -> None:
+    site.start()
+    site.worker()
+    site.app.send("old_name")
+    site.run(3, drains=False)
+    hide(site.app)
+    site.run(4, drains=False)
+
+
+def workers_stop_while_many_fail(site: Site) -> None:
+    work = site.start()
+    site.max_wait["default"] = "1d"
+    site.run(4, jobs(work, 6, 4))
+    jobs(work, 1)()
+    site.run(3 * HOUR, step=HOUR, drains=False)
+
+
+def history_is_full(site: Site, *, recovers: bool = False) -> None:
+    site.monkeypatch.setattr("rota.rules.history.MAX_NAMES", 1)
+    work, other = site.start(app=PRUNED), site.app.task(name="other")(lambda _: None)
+    site.run(2, jobs(other, 1))
+    site.mark()
+    site.run(1, jobs(work, 0, 2 if recovers else 4))
+    site.run(3, jobs(work, 50 * recovers, 1 * recovers))
+    site.run(3 * HOUR, jobs(other, 1), step=HOUR)
+
+
+def failed_jobs_are_pruned(site: Site, then: Callable[[Site], object], **app: Any) -> None:
+    work = site.start(app={"keep_failed": "1h", **app})
+    site.run(1, jobs(work, 0, 3))
+    site.run(2)
+    site.run(40 * DAY, site.app.purge, step=10 * DAY)
+    assert not list(site.app.jobs())
+    site.run(1, lambda: then(site))
+    site.run(3)
+
+
+def task_is_removed(site: Site) -> None:
+    site.clock.move(hours=1)
+    joined(site.app, tasks=["other"])
+    site.recorder().flush()
+
+
+def nightly_run_fails_among_other_jobs(site: Site, nights: int, **app: Any) -> None:
+    work = site.start(app=app)
+    work.schedule("@daily", True)
+    site.app.drain()
+    for _ in range(nights):
+        site.run(DAY, step=DAY)
+        site.mark()
+        site.run(4, jobs(work, 1))
+        site.clock.move(minutes=-4)
+    site.run(4 * HOUR, jobs(work, 1), step=2 * HOUR)
+
+
+def scheduled_run_is_repeated_by_hand(site: Site) -> None:
+    site.start().schedule("@hourly")
+    site.app.drain()
+    site.error = OSError("down")
+    site.run(2 * HOUR, step=HOUR)
+    site.error = None
+    site.mark()
+    site.run(1, lambda: site.app.run_schedule("work"))
+    site.run(3)
+
+
+def run_hangs(site: Site, *, stored: bool = False, by_hand: bool = False, timeout: str | None = None) -> None:
+    work = site.start(timeout=timeout).using(key="work")
+    (work.save_schedule if stored else work.schedule)(Cron("*/2 * * * *"))
+    site.run(5)
+    site.mark()
+    job = work.enqueue() if by_hand else site.app.run_schedule("work")
+    worker, _ = claimed(site.app, DAY * 60)
+    site.run(20, step=2)
+    job.cancel()
+    site.app.store.leave(worker, site.app.now())
+    site.run(4, step=2)
+
+
+def run_never_ends(site: Site, error: Exception, minutes: int) -> None:
+    site.start(max_attempts=100).using(key="work").schedule("*/10 * * * *")
+    site.app.drain()
+    site.error = error
+    site.run(minutes, step=10)
+    site.error = None
+    site.run(20, step=10)
+
+
+def mail_waits(site: Site, ahead: int, priority: int = 0, *, late: bool = False) -> None:
+    """Two jobs run in a minute."""
+    work = site.start().using(priority=priority)
+    site.worker()
+    jobs(work, ahead)()
+    site.mark()
+    site.run(min(20, ahead // 2 + 3) + 20 * late, lambda: [site.app.run_one() for _ in range(2)], drains=False)
+
+
+def two_sequences_halt(site: Site) -> None:
+    work = site.start()
+    heads = []
+    for account in ("ada", "bob"):
+        heads.append(work.using(sequence=account, halt=True).enqueue_many([(True,), (False,)])[0])
+        site.run(4)
+    heads[0].delete()
+    site.run(3)
+
+
+def jobs_poll(site: Site, attempts: int) -> None:
+    work = site.start(max_attempts=attempts)
+    site.error = Retry(after=60)
+    jobs(work, 3)()
+    site.run(8)
+
+
 def change_failed(action: str) -> Callable[[Rota], object]:
     return lambda app: app.change_all(action, where("failed"))
 
 
 FAILING, WORKS = "critical: failing", "resolved: failing"
 WAITING, SCHEDULE = "critical: waiting", "critical: schedule"
+UNKNOWN, UNSERVED = "critical: unknown-task", "critical: unserved-queue"
+STOPPED, RUNS = "critical: stopped-schedule", "resolved: stopped-schedule"
 PRUNED = {"keep_succeeded": 0}
+AFTER_PRUNING = [(FAILING, 3), (WORKS, 40 * DAY + 6)]
+LOCK = TransferLock("move", "here", "there", 0, leaving=True)
 
 SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "a nightly backup fails for five days": (nightly_backup_fails_for_days, [(FAILING, 2), (WORKS, 5 * DAY + 5)]),
@@ -311,7 +440,7 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "one of a task's two schedules fails": (one_of_two_schedules_fails, [(FAILING, 2), (WORKS, 62)]),
     "a provider goes down after healthy traffic": (provider_goes_down, [(FAILING, 3)]),
     "... without history": (partial(provider_goes_down, history=False), [(FAILING, 3)]),
-    "... and no job is kept": (partial(provider_goes_down, retry=False, keep_failed=0, **PRUNED), [(FAILING, 6)]),
+    "... and no job is kept": (partial(provider_goes_down, retry=False, keep_failed=0, **PRUNED), [(FAILING, 3)]),
     "a provider is mostly down, and recovers": (provider_is_mostly_down, [(FAILING, 3), (WORKS, 12)]),
     "40% fail for hours": (two_in_five_fail, [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
     "... and are not kept": (partial(two_in_five_fail, keep_failed=0), [(FAILING, 5), (WORKS, 4 * HOUR + 16)]),
@@ -336,6 +465,65 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "a worker does not enqueue a schedule that it declares": (lambda site: deploy(site, ("work", "default")), [(SCHEDULE, 4)]),
     "... and is gone": (lambda site: deploy(site, ("work", "default"), minutes=1), [(SCHEDULE, 4)]),
     "only another app's worker is alive": (partial(deploy, queues=["other"]), [(SCHEDULE, 4)]),
+    "a task is unknown, and the last worker stops": (
+        partial(last_worker_stops, task="old_name", queue="default"),
+        [(UNKNOWN, 3), ("resolved: unknown-task", 13)],
+    ),
+    "... and its queue is paused": (partial(problem_is_hidden, hide=lambda app: app.pause("default")), [(UNKNOWN, 3)]),
+    "... and a transfer locks the store": (
+        partial(problem_is_hidden, hide=lambda app: app.store.seal(LOCK)),
+        [(UNKNOWN, 3), ("critical: sealed", 6)],
+    ),
+    "a queue is unserved, and the last worker stops": (
+        partial(last_worker_stops, task="work", queue="sms"),
+        [(UNSERVED, 4), (UNSERVED, 8), ("resolved: unserved-queue", 13), ("resolved: unserved-queue", 13)],
+    ),
+    "40% fail, and the workers stop": (workers_stop_while_many_fail, [(FAILING, 4)]),
+    "a task breaks when the history has no name left": (history_is_full, [(FAILING, 3)]),
+    "failed jobs are pruned, until one succeeds": (
+        partial(failed_jobs_are_pruned, then=lambda site: site.app.send("work")),
+        AFTER_PRUNING,
+    ),
+    "... or are never kept": (
+        partial(failed_jobs_are_pruned, then=lambda site: site.app.send("work"), keep_failed=0),
+        AFTER_PRUNING,
+    ),
+    "... until the task's failures are deleted": (
+        partial(failed_jobs_are_pruned, then=lambda site: site.app.change_all("delete", where("failed", task="work"))),
+        AFTER_PRUNING,
+    ),
+    "... until a deploy removes the task": (partial(failed_jobs_are_pruned, then=task_is_removed), AFTER_PRUNING),
+    "expired jobs are not kept": (
+        partial(all_codes_expire, keep_cancelled=0),
+        [("critical: expiring", 3), ("resolved: expiring", DAY + 6)],
+    ),
+    "two nightly runs fail, while other jobs of the task succeed": (
+        partial(nightly_run_fails_among_other_jobs, nights=2),
+        [(FAILING, 2)],
+    ),
+    "... and are not kept either": (partial(nightly_run_fails_among_other_jobs, nights=2, keep_failed=0), [(FAILING, 2)]),
+    "scheduled runs fail, until one is started by hand": (scheduled_run_is_repeated_by_hand, [(FAILING, 0), (WORKS, 3)]),
+    "a scheduled run hangs with its key": (run_hangs, [(STOPPED, 8), (RUNS, 24)]),
+    "... of a stored schedule": (partial(run_hangs, stored=True), [(STOPPED, 8), (RUNS, 24)]),
+    "another job hangs with a schedule's key": (partial(run_hangs, by_hand=True), [(STOPPED, 8), (RUNS, 24)]),
+    "a scheduled run snoozes for ever with its key": (
+        partial(run_never_ends, error=Snooze(600), minutes=90),
+        [(STOPPED, 80), (RUNS, 110)],
+    ),
+    "mail waits behind hours of work that shrinks": (partial(mail_waits, ahead=300), [(WAITING, 13)]),
+    "... until the backlog is gone": (partial(mail_waits, ahead=60, late=True), [(WAITING, 13), ("resolved: waiting", 32)]),
+    "a second sequence of a task halts": (
+        two_sequences_halt,
+        [("critical: sequence", 3), ("critical: sequence", 7), ("resolved: sequence", 11)],
+    ),
+    "three jobs poll until their attempts run out": (partial(jobs_poll, attempts=4), [(FAILING, 6)]),
+    "three jobs poll": (partial(jobs_poll, attempts=20), []),
+    "a burst ends soon after its limit": (partial(mail_waits, ahead=36), []),
+    "hours of work with a low priority shrink": (partial(mail_waits, ahead=300, priority=-1), []),
+    "a scheduled run with a key takes long, within its timeout": (partial(run_hangs, timeout="1h"), []),
+    "a scheduled run with a key polls for half an hour": (partial(run_never_ends, error=Retry(after=600), minutes=30), []),
+    "one nightly run fails, and another job of the task succeeds": (partial(nightly_run_fails_among_other_jobs, nights=1), []),
+    "a task that the history cannot name fails now and then": (partial(history_is_full, recovers=True), []),
     "a deploy removes a schedule": (deploy, []),
     "... and its workers scale to zero": (partial(deploy, minutes=1), []),
     "a burst drains at its rate limit": (partial(backlog, burst=50, each_minute=1), []),

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from email import message_from_bytes, policy
@@ -111,7 +111,12 @@ def watching(arguments: list[str], hook: Webhook, folder: Path) -> Iterator[None
 
 
 def watcher(
-    app: Rota, check: Callable[[Rota], list[Problem]], hook: Webhook, state: Path, timeout: float = 60, paths: str = "ab"
+    app: Rota,
+    check: Callable[[Rota], list[Problem]],
+    hook: Webhook,
+    state: Path,
+    timeout: float = 60,
+    paths: Sequence[str] = "ab",
 ) -> Watcher:
     return Watcher(
         {"": app},
@@ -296,12 +301,15 @@ def test_the_variables_do_not_affect_a_single_check(app: Rota, monkeypatch: pyte
     assert "all is well" in Call()("check", "--url", app.url)
 
 
-@pytest.mark.parametrize(("count", "rest"), [(10, []), (11, ["And 1 more: see rota check."])])
-def test_a_message_lists_ten_problems_and_counts_the_rest(count: int, rest: list[str]) -> None:
-    sent = message(*(Problem(ProblemKind.FAILING, "it fails", task=f"t{n}", redacted="it fails") for n in range(count)))
-    parts = sent.body.split("\n\n")
-    assert (["it fails" in part for part in parts[:10]], parts[10:]) == ([True] * 10, rest)
-    assert sent.title.endswith(f"and {count - 1} more")
+@pytest.mark.parametrize(("limit", "options", "messages"), [(32_768, "", 2), (500, "", 6), (500, "?format=html", 11)])
+def test_problems_that_do_not_fit_go_into_further_messages(
+    app: Rota, hook: Webhook, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit: int, options: str, messages: int
+) -> None:
+    monkeypatch.setattr("apprise.plugins.custom_json.NotifyJSON.body_maxlen", limit)
+    problems = [Problem(ProblemKind.FAILING, f"{'it fails ' * 9}t{n}!", task=f"t{n}") for n in range(11)]
+    watcher(app, lambda _: problems, hook, tmp_path / "state", paths=[f"a{options}"]).run_round()
+    bodies = [each["message"] for each in hook.at("/a")]
+    assert (len(bodies), ["".join(bodies).count(f"t{n}!") for n in range(11)]) == (messages, [1] * 11)
 
 
 def test_a_long_summary_keeps_its_subject_and_its_advice() -> None:

@@ -172,14 +172,16 @@ tests:
           - exp_labels: {job: rota, trouble: ignored-cancel, severity: warning}
             exp_annotations: {summary: "A job does not end (ignored-cancel): run `rota check --jobs`, then `rota jobs stack ID`."}
 
-  - name: a long wait fires only if the backlog does not shrink
+  - name: a long wait fires unless the backlog ends soon or shrinks behind a limit
     interval: 1m
     input_series:
       - {series: 'rota_queue_wait_seconds{job="rota",queue="drains"}', values: 0+60x20}
       - {series: 'rota_jobs{job="rota",queue="drains",state="held"}', values: 900-10x20}
       - {series: 'rota_jobs{job="rota",queue="drains",state="queued"}', values: 0x20}
       - {series: 'rota_queue_wait_seconds{job="rota",queue="burst"}', values: 0+60x20}
-      - {series: 'rota_jobs{job="rota",queue="burst",state="queued"}', values: 900-10x20}
+      - {series: 'rota_jobs{job="rota",queue="burst",state="queued"}', values: 900-45x20}
+      - {series: 'rota_queue_wait_seconds{job="rota",queue="slow"}', values: 0+60x20}
+      - {series: 'rota_jobs{job="rota",queue="slow",state="queued"}', values: 900-10x20}
       - {series: 'rota_queue_wait_seconds{job="rota",queue="grows"}', values: 0+60x20}
       - {series: 'rota_jobs{job="rota",queue="grows",state="held"}', values: 900+10x20}
       - {series: 'rota_jobs{job="rota",queue="grows",state="queued"}', values: 0x20}
@@ -189,6 +191,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: rota, queue: grows, severity: critical}
             exp_annotations: {summary: A job in queue grows has waited for more than 10 minutes.}
+          - exp_labels: {job: rota, queue: slow, severity: critical}
+            exp_annotations: {summary: A job in queue slow has waited for more than 10 minutes.}
 
   - name: a critical problem is an outage for each task, and fires no second alert
     interval: 1m

@@ -213,6 +213,8 @@ def change_all(
     bulk = BulkChange(store, change, kept, lambda: now, tell=tell)
     began = now or store.vitals().now
     bulk.apply_to_rows(enqueued_by(began, jobs.find_all(store, which, before, queues)), which.states, began)
+    if before is None:
+        jobs.dismiss_pruned(store, change.transition, which)
     return bulk.done
 
 

@@ -34,14 +34,25 @@ _MAX_SCANNED = 1_000
 """The most ids that are scanned for a queue's oldest job."""
 
 
-def find_hangs(store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> list[Problem]:
-    """Return the jobs that ignore their cancellation or run too long, and the queues that do not move.
+def find_hangs(
+    store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros
+) -> tuple[list[Problem], list[JobRow]]:
+    """Report the jobs that ignore their cancellation or run too long, and the queues that do not move. Also return those jobs.
 
     Reads nothing unless a running or waiting job has been due for a minute. Without `tasks`, their timeouts are unknown.
     """
     if not any(count.state in (State.RUNNING, State.QUEUED, State.HELD) and now - count.oldest >= GRACE for count in counts):
-        return []
+        return [], []
     return _Search(previews(store), counts, tasks, now).problems()
+
+
+def oldest_job(store: Store, count: Count) -> JobRow | None:
+    """Return the oldest of these jobs if a short scan finds it, or else the newest."""
+    which = Filter((count.state,), queue=count.queue, task=count.task)
+    scan = extended(store).scan_from(which, None, oldest_first=True) if implements(store, "scan_from") else ()
+    ids = list(islice((id for id, matches in islice(scan, _MAX_SCANNED) if matches), 1))
+    jobs = store.get(ids) if ids else store.find(which, 1)
+    return next((job for job in jobs if job.state is count.state), None)
 
 
 def usual_activity(store: Store) -> dict[str, Activity]:
@@ -60,7 +71,7 @@ class _Search:
         self._wholes: dict[str, JobRow] = {}
         self._logged: dict[str, Micros] = {}
 
-    def problems(self) -> list[Problem]:
+    def problems(self) -> tuple[list[Problem], list[JobRow]]:
         now = self._now
         old = [job for job in self._running if run_time(job, now) >= GRACE]
         cancelling = [job for job in old if job.cancelling][:_MAX_EXAMINED]
@@ -72,7 +83,7 @@ class _Search:
             *self._stuck_queues({job.id for job in (*ignoring, *overlong)}),
             *rules.ignored_cancels(ignoring, cancelled_at, now),
             *rules.overlong_jobs(overlong, self._tasks, self._usual if overlong else {}, now),
-        ]
+        ], [*ignoring, *overlong]
 
     @cached_property
     def _workers(self) -> list[WorkerRow]:
@@ -129,7 +140,7 @@ class _Search:
                 first.setdefault(count.queue, count)
         found = []
         for queue, count in islice(first.items(), _MAX_EXAMINED):
-            if (job := self._oldest_job(count)) is None:
+            if (job := oldest_job(store, count)) is None:
                 continue
             due = (each for each in counts if each.queue == queue and each.state in (State.QUEUED, State.HELD))
             waiting = [each for each in due if not is_paused(each, paused)]
@@ -169,14 +180,6 @@ class _Search:
         if not moved or OTHER in moved:
             moved.update(row.queue for row in store.flow(STUCK_AFTER, now) if row.worker is not None)
         return moved
-
-    def _oldest_job(self, count: Count) -> JobRow | None:
-        """Return the oldest of these jobs if a short scan finds it, or else the newest."""
-        which = Filter((count.state,), queue=count.queue, task=count.task)
-        scan = extended(self._store).scan_from(which, None, oldest_first=True) if implements(self._store, "scan_from") else ()
-        ids = list(islice((id for id, matches in islice(scan, _MAX_SCANNED) if matches), 1))
-        jobs = self._store.get(ids) if ids else self._store.find(which, 1)
-        return next((job for job in jobs if job.state is count.state), None)
 
     def _holders(self, name: str, key: str) -> list[str]:
         known = implements(self._store, "permit_holders")

@@ -16,16 +16,18 @@ from rota.admin.counts import all_counts, unfinished_counts
 from rota.admin.crashes import is_blamed
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
 from rota.admin.followers import find_stranded
-from rota.admin.hangs import find_hangs
+from rota.admin.hangs import find_hangs, oldest_job
 from rota.admin.outages import MAX_EXAMINED, find_outages
 from rota.admin.schedules import due_stored, stored_samples
 from rota.admin.stalls import stalled_workers
+from rota.admin.stopped_schedules import find_stopped_schedules
 from rota.model import Count, Filter, JobRow, ScheduleKey, ScheduleRow, State, StoreWarning, WorkerRow
 from rota.model.queries import FailedJob
 from rota.rules import health as rules
 from rota.rules.crashes import describe_crash
 from rota.rules.hangs import TaskTraits
 from rota.rules.health import Problem, ProblemKind, Severity, due_counts, expired_workers, problems, since_resume
+from rota.rules.history import MINUTE
 from rota.rules.pauses import is_paused
 from rota.rules.pending_requests import PENDING, is_pending
 from rota.rules.schedules import new_schedule, overdue
@@ -35,6 +37,7 @@ from rota.stores.fallback import extended
 from rota.stores.previews import previews
 from rota.stores.shared.declarations import declarations
 from rota.stores.shared.resumes import resume_times
+from rota.stores.shared.streaks import read_streaks
 from rota.tasks.schedules import ScheduleRegistry
 
 _MAX_DUE = 20
@@ -44,7 +47,9 @@ _MAX_COUNTED = 500
 _MAX_UNCONFIRMED = 1_000
 """The most jobs that are examined for being left pending by a request."""
 _MAX_TRENDS = 10
-"""The most queues, and the most sequences, that are examined one by one."""
+"""The most queues that are examined one by one."""
+_MAX_REPAIRS = 50
+"""The most sequences, crashing jobs and tasks with a long wait, that are examined one by one."""
 
 
 @like_dataclass
@@ -140,7 +145,7 @@ def check(
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
         versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
         queues=queues,
-        draining=_draining(store, late, counts, current),
+        excused=_excused(store, late, counts, max_wait, current),
     )
     if lock is None and ProblemKind.UNCONFIRMED not in ignore and any(count.state is State.SCHEDULED for count in counts):
         ids = extended(store).scheduled_at(PENDING, _MAX_UNCONFIRMED)
@@ -162,23 +167,43 @@ def _own_queues(registry: ScheduleRegistry | None) -> dict[ScheduleKey, str]:
     return {} if registry is None else {key: entry.job.queue for key, entry in registry.entries.items()}
 
 
-def _draining(store: Store, late: Sequence[Count], counts: Sequence[Count], now: Micros) -> set[str]:
-    """Return those queues of the `late` jobs whose backlog shrinks."""
+def _excused(
+    store: Store, late: Sequence[Count], counts: Sequence[Count], limits: WaitLimits, now: Micros
+) -> set[tuple[str, str]]:
+    """Return the queue and task of those `late` jobs whose backlog shrinks, and that start soon or are held back on purpose."""
     since = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
-    return {
-        queue
-        for queue, oldest in islice(since.items() if supports(store, Feature.HISTORY) else (), _MAX_TRENDS)
-        if rules.is_draining(
-            sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD)),
-            _depths(store, queue, oldest, now),
-        )
-    }
+    excused: list[Count] = []
+    for queue, oldest in islice(since.items() if supports(store, Feature.HISTORY) else (), _MAX_TRENDS):
+        waiting = sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD))
+        points = _minutes(store, queue, oldest, now)
+        if not rules.is_draining(waiting, _depths(points)):
+            continue
+        own = [count for count in late if count.queue == queue]
+        started = sum(point.activity.attempts - point.activity.released - point.activity.lost for point in points)
+        if rules.ends_soon(waiting, started, len(points) * MINUTE, limits.of(queue) or 0):
+            excused += own
+        else:
+            excused += [count for count in own if rules.is_held_back(count, counts)]
+            excused += _outranked(store, [count for count in own if count not in excused])
+    return {(each.queue, each.task) for each in late} - {(each.queue, each.task) for each in set(late) - set(excused)}
 
 
-def _depths(store: Store, queue: str, since: Micros, now: Micros) -> list[int]:
-    """Return a queue's numbers of waiting jobs in the last 15 whole minutes, as far as they are after `since`."""
+def _outranked(store: Store, late: Sequence[Count]) -> list[Count]:
+    """Return those counts of one queue whose oldest job has a lower priority than the default, or than the running jobs."""
+    view = previews(store)
+    running = view.find(Filter((State.RUNNING,), queue=late[0].queue), _MAX_TRENDS) if late else []
+    ahead = max(0, min((job.priority for job in running), default=0))
+    return [count for count in late[:_MAX_REPAIRS] if (job := oldest_job(view, count)) is not None and job.priority < ahead]
+
+
+def _minutes(store: Store, queue: str, since: Micros, now: Micros) -> list[history.Point]:
+    """Return a queue's last 15 whole minutes, as far as they are after `since` and a worker was alive."""
     points = history.series(store, rules.RECENT / SECOND, None, queue, None, now).points[:-1]
-    return [point.depth.waiting for point in points if point.depth is not None and point.at > since]
+    return [point for point in points if point.depth is not None and point.at > since]
+
+
+def _depths(points: Sequence[history.Point]) -> list[int]:
+    return [point.depth.waiting for point in points if point.depth is not None]
 
 
 def check_jobs(
@@ -195,14 +220,18 @@ def check_jobs(
     failing = failing or read_failures(store, read_retrying(store))
     retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
     cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED)
-    found = find_outages(store, failing, cancelled, tasks or {}, current)
+    streaks = read_streaks(store)
+    found = find_outages(store, failing, cancelled, streaks, current)
     found += _crashing(store, [*retrying, *failing.failed], tasks or {}, current)
-    found += find_hangs(store, counts, tasks or {}, current)
+    hangs, hung = find_hangs(store, counts, tasks or {}, current)
+    retried = _rows(store, retrying[-MAX_EXAMINED:])
+    found += hangs + find_stopped_schedules(store, hung, retried, counts, streaks, current)
     if has_history:
         # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
         stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
         found += _backlogs(store, [count for count in counts if count.queue not in stuck], current)
-    found += map(rules.stuck_sequence, [*_sequence_heads(store, retrying), *_sequence_heads(store, failing.failed[::-1])])
+    heads = [*_sequence_heads(store, retried), *_sequence_heads(store, _rows(store, failing.failed[:MAX_EXAMINED]))]
+    found += map(rules.stuck_sequence, heads)
     found += rules.stranded_followers(_stranded(store, cancelled))
     return [problem for problem in found if problem.name not in ignore]
 
@@ -218,17 +247,15 @@ def _stranded(store: Store, cancelled: list[JobRow]) -> list[JobRow]:
 
 
 def _crashing(store: Store, failing: Sequence[FailedJob], tasks: Mapping[str, TaskTraits], now: Micros) -> list[Problem]:
-    """Name one job of each task that has recently killed a worker."""
+    """Name the jobs that have recently killed a worker."""
     ids = [job.id for job in failing if job.error_type == "WorkerLost" and now - job.failed_at < rules.FAILURE_REPORTED_FOR]
-    found: dict[str, Problem] = {}
-    for job in previews(store).get(ids) if ids else ():
-        if job.task not in found and is_blamed(store, job):
-            evidence = describe_crash(job.task, job.task in tasks and tasks[job.task].isolated)
-            text = f"job {job.id} of {job.task} kills its workers: {evidence}"
-            found[job.task] = Problem(
-                ProblemKind.CRASHING, text, task=job.task, job=job.id, severity=Severity.of(outage=not job.state.final)
-            )
-    return list(found.values())
+    found = []
+    jobs = previews(store).get(ids) if ids else []
+    for job in islice((job for job in jobs if is_blamed(store, job)), _MAX_REPAIRS):
+        evidence = describe_crash(job.task, job.task in tasks and tasks[job.task].isolated)
+        text, severity = f"job {job.id} of {job.task} kills its workers: {evidence}", Severity.of(outage=not job.state.final)
+        found.append(Problem(ProblemKind.CRASHING, text, task=job.task, job=job.id, severity=severity, subject=job.id))
+    return found
 
 
 def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Problem]:
@@ -243,17 +270,19 @@ def _backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Proble
         waiting[count.queue] += count.jobs if count.queue in late else 0
     found = []
     for queue, jobs in (+waiting).most_common(_MAX_TRENDS):
-        found += rules.growing_backlog(queue, jobs, _depths(store, queue, 0, now))
+        found += rules.growing_backlog(queue, jobs, _depths(_minutes(store, queue, 0, now)))
     return found
 
 
-def _sequence_heads(store: Store, failing: Sequence[FailedJob]) -> list[JobRow]:
+def _rows(store: Store, jobs: Sequence[FailedJob]) -> list[JobRow]:
+    return previews(store).get([job.id for job in jobs]) if jobs else []
+
+
+def _sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
     """Return those of these jobs for which the next job of their sequence waits."""
-    jobs = previews(store).get([job.id for job in failing[-MAX_EXAMINED:]]) if failing else []
-    heads = (
+    return [
         job
-        for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][: 5 * _MAX_TRENDS]
+        for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][:_MAX_REPAIRS]
         if (followers := extended(store).followers(job.id, _MAX_TRENDS))
         and any(each.blocked and each.sequence == job.sequence for each in previews(store).get(followers))
-    )
-    return list(islice(heads, _MAX_TRENDS))
+    ]

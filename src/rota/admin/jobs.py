@@ -25,6 +25,7 @@ from rota.rules.restarts import check_from_step
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
+from rota.stores.shared import streaks
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -121,6 +122,9 @@ def change(
     else:
         results = iter(store.change(transition, valid, now, only))
     changed = [(refused.get(id) or next(results)) if is_id(id) else Changed(id, None, None) for id in ids]
+    if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
+        with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
+            streaks.dismiss_jobs(store, dealt_with)
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
         # Cancelled jobs are not retained, so delete them as a worker would. If this fails, the next purge deletes them.
         with suppress(StoreError):
@@ -135,6 +139,13 @@ def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, onl
     """Edit the waiting jobs among `ids`, and return a result for each id, in order. `only` works as in `change`."""
     results = iter(store.edit(wanted, [id for id in ids if is_id(id)], now, only))
     return [next(results) if is_id(id) else Changed(id, None, None) for id in ids]
+
+
+def dismiss_pruned(store: Store, transition: Transition, which: Where) -> bool:
+    """After a change of all these jobs: if it deleted a task's failures, end its outage. Return whether pruned jobs had one."""
+    with suppress(StoreError):
+        return transition is Transition.DELETE and streaks.dismiss_deleted(store, which)
+    return False
 
 
 def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) -> bool:

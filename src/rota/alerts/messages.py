@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 from urllib.parse import quote
@@ -14,7 +14,6 @@ from rota.codec.text import one_line
 from rota.rules.alerts import Alert, Changes, Finding
 from rota.rules.health import Severity
 
-_MAX_LISTED = 10
 _MAX_SUMMARY = 600
 _MARKUP = re.compile(r"[@<]|\](?=\()")
 """What starts a mention, a tag or the target of a link in a chat service."""
@@ -27,6 +26,8 @@ class Message:
     title: str
     body: str
     kind: Literal["info", "success", "warning", "failure"]
+    subject: str = ""
+    """The task and queue of the first problem, on one line, for a pager's title."""
 
 
 def compose(changes: Changes, host: str, dashboard: str | None) -> Message:
@@ -42,12 +43,13 @@ def compose(changes: Changes, host: str, dashboard: str | None) -> Message:
         lasted = elapsed(alert.since, changes.at if alert.gone_at is None else alert.gone_at)
         return f"RESOLVED {_label(alert.finding)}: began {_time(alert.since)}, lasted {lasted}.\nWas: {_summary(alert.finding)}"
 
-    body = "\n\n".join([*_listed(changes.firing, firing), *_listed(changes.resolved, resolved)])
+    body = "\n\n".join([*map(firing, changes.firing), *map(resolved, changes.resolved)])
+    subject = _subject((changes.firing or changes.resolved)[0].finding)
     if not changes.firing:
-        return Message(f"Rota on {host}: resolved: {_names(changes.resolved)}", body, "success")
+        return Message(f"Rota on {host}: resolved: {_names(changes.resolved)}", body, "success", subject)
     severity = changes.firing[0].finding.severity
     title = f"Rota on {host}: {severity}: {_names(changes.firing)}"
-    return Message(title, body, "failure" if severity is Severity.CRITICAL else "warning")
+    return Message(title, body, "failure" if severity is Severity.CRITICAL else "warning", subject)
 
 
 def compose_test(host: str, dashboard: str | None) -> Message:
@@ -55,9 +57,9 @@ def compose_test(host: str, dashboard: str | None) -> Message:
     return Message(f"Rota on {host}: test message", f"{body}\n{dashboard}/" if dashboard else body, "info")
 
 
-def _listed(alerts: Sequence[Alert], describe: Callable[[Alert], str]) -> list[str]:
-    more = len(alerts) - _MAX_LISTED
-    return [*map(describe, alerts[:_MAX_LISTED]), *([f"And {more:,} more: see rota check."] if more > 0 else [])]
+def _subject(finding: Finding) -> str:
+    named = [f"{kind} {name}" for kind, name in (("task", finding.task), ("queue", finding.queue)) if name]
+    return _MARKUP.sub("\\g<0>\u200b", one_line(", ".join(named)))
 
 
 def _names(alerts: Sequence[Alert]) -> str:

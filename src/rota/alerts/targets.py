@@ -6,7 +6,7 @@ import logging
 import re
 from hashlib import sha256
 from typing import Any, cast
-from urllib.parse import quote, unquote, urlsplit
+from urllib.parse import parse_qs, quote, unquote, urlsplit
 
 from rota.alerts.messages import Message
 from rota.codec.text import one_line
@@ -15,6 +15,7 @@ from rota.errors import ConfigError, DriverMissing
 try:
     import apprise
     import requests
+    from apprise.conversion import convert_between
     from apprise.plugins.jira import JIRA_API_LOOKUP
     from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 except ImportError as error:
@@ -42,6 +43,13 @@ _INCIDENT_KEYS = {
 """The plugins of services that keep incidents, and the attribute of each that identifies an incident."""
 _CLOSED_BY_ALIAS = {"NotifyJira": JIRA_API_LOOKUP, "NotifyOpsgenie": OPSGENIE_API_LOOKUP}
 """Their plugins close only what the same process opened, and otherwise report success without a request."""
+_NEVER_RESOLVED = ("NotifyBetterStack", "NotifyGitHub", "NotifySpike", "NotifyTaskade", "NotifyXMatters")
+"""The plugins that open an incident, an issue or a task with every message, and cannot close one."""
+_RESOLVING_ACTIONS = ("map", "resolve", "recovery", "close", "delete")
+_PRIORITIES = {"failure": 1, "warning": 3}
+"""Those of Opsgenie and Jira, where P1 is the highest. Apprise's names for them are in the reverse order."""
+_USABLE_LENGTH = 0.8
+"""The share of a service's length limit that a message may fill. The rest is for the service's own escaping."""
 _UNRECOGNISED_PING = re.compile(rb'OK \((not found|rate limited)\)|\s*\{\s*"ok"\s*:\s*false')
 """How Healthchecks and Uptime Kuma reply, with status 200, to a ping that they ignore."""
 
@@ -75,16 +83,32 @@ class Target:
         self._apprise = apprise.Apprise(service)
         self._service = cast("Any", service)
         self._plugin = type(service).__name__
-        self.is_pager = self._plugin in _INCIDENT_KEYS
+        only_opens = self._plugin in _NEVER_RESOLVED and not _only_appends(service)
+        self.is_pager = only_opens or self._plugin in _INCIDENT_KEYS
         """Whether the service keeps incidents, so that it needs a message of its own for each problem."""
-        if self.is_pager:
+        self.resolves = not only_opens
+        """Whether it may get the end of a problem. Otherwise that message would open a second incident."""
+        self._sets_priority = self._plugin in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
+        if self._plugin in _INCIDENT_KEYS:
             self._prefix = getattr(service, _INCIDENT_KEYS[self._plugin]) or "rota"
             if self._service.action == service.template_args["action"]["default"]:
                 self._service.action = "map"  # a success resolves, and anything else triggers
+            self.resolves = self._service.action in _RESOLVING_ACTIONS
+
+    def fits(self, message: Message) -> bool:
+        """Return whether the service takes the whole message."""
+        service, plain = self._service, apprise.NotifyFormat.TEXT
+        text = f"{message.title}\n{self._body(message)}"
+        if 0 < service.body_max_line_count <= text.count("\n"):
+            return False
+        sent = convert_between(plain, service.resolve_format(plain), text)  # type: ignore[no-untyped-call]
+        return bool(len(sent) <= _USABLE_LENGTH * service.body_maxlen)
 
     def send(self, message: Message, incident: str = "") -> None:
         """Raises `DeliveryFailed`. A pager opens the `incident` or, for a success, resolves it."""
-        if self.is_pager:
+        if self._sets_priority:
+            self._service.priority = _PRIORITIES.get(message.kind, _PRIORITIES["warning"])
+        if self._plugin in _INCIDENT_KEYS:
             key = f"{self._prefix}-{incident}"
             setattr(self._service, _INCIDENT_KEYS[self._plugin], key)
             if self._plugin in _CLOSED_BY_ALIAS and self._action(message) == "close":
@@ -92,14 +116,17 @@ class Target:
                 return
         reasons: list[str] = []
         if not self._apprise.notify(
-            _escape_markdown(message.body) if self._escape else message.body,
-            message.title,
+            self._body(message),
+            f"{message.title} ({message.subject})" if self.is_pager and message.subject else message.title,
             message.kind,
             body_format=apprise.NotifyFormat.TEXT,  # Apprise escapes it for services that take HTML or Markdown
             log_callback=lambda entry, _: reasons.append(entry.message),
             log_level=logging.WARNING,
         ):
             raise DeliveryFailed(_masked(reasons[0], self._url) if reasons else "Apprise gives no reason")
+
+    def _body(self, message: Message) -> str:
+        return _escape_markdown(message.body) if self._escape else message.body
 
     def _action(self, message: Message) -> object:
         service = self._service
@@ -155,6 +182,11 @@ def hide_library_logs() -> None:
     """
     for logger in map(logging.getLogger, _LIBRARY_LOGGERS):
         logger.propagate, logger.handlers = False, [logging.NullHandler()]
+
+
+def _only_appends(service: object) -> bool:
+    """Return whether the URL names Better Stack's logs, or an existing issue of GitHub."""
+    return getattr(service, "mode", None) == "logs" or getattr(service, "number", None) is not None
 
 
 def _escape_markdown(body: str) -> str:

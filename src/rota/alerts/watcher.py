@@ -8,8 +8,11 @@ from collections.abc import Callable, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
 
+from msgspec.structs import replace
+
 from rota._utils.clock import Micros, machine_now
 from rota._utils.redaction import has_password_setting
+from rota.alerts.evidence import unjudged
 from rota.alerts.messages import Message
 from rota.alerts.state_file import StateFile
 from rota.alerts.targets import DeliveryFailed, Ping, Target
@@ -17,10 +20,15 @@ from rota.app import Rota
 from rota.app.named_stores import read_each
 from rota.codec.text import one_line
 from rota.errors import RotaError, StoreError
-from rota.rules.alerts import Changes, Policy, evaluate, split_first, still_deliverable
+from rota.rules.alerts import Changes, Finding, Policy, evaluate, split, still_deliverable
 from rota.rules.health import Problem
 
 log = logging.getLogger("rota.alerts")
+_MAX_LISTED = 10
+"""The most problems in one message."""
+
+_Reading = tuple[Sequence[Problem], Sequence[Finding]]
+"""A store's problems, and its earlier findings that cannot be judged now."""
 
 
 class Watcher:
@@ -45,20 +53,23 @@ class Watcher:
         self._errors: dict[str, str] = {}
 
     def run_round(self) -> None:
-        found = self._read_stores()
+        readings = self._read_stores()
+        found = {name: None if each is None else each[0] for name, each in readings.items()}
+        undecided = {finding for each in readings.values() if each is not None for finding in each[1]}
         now = machine_now()
-        self._saved.state, changes = evaluate(self._saved.state, found, self._policy, now)
+        self._saved.state, changes = evaluate(self._saved.state, found, self._policy, now, undecided)
         if changes is not None:
             message = self._compose(changes)
             log.log(logging.WARNING if changes.firing else logging.INFO, "%s", " ".join(message.body.split()))
-            for undelivered in self._saved.undelivered.values():
-                undelivered.append(changes)
+            for target in self._targets:
+                if target.resolves or changes.firing:
+                    self._saved.undelivered[target.key].append(changes if target.resolves else replace(changes, resolved=()))
         self._file.save(self._saved)  # before sending, so that a kill repeats a message instead of losing it
         for target in self._targets:
             self._deliver(target, now)
         self._send_ping()
 
-    def _read_stores(self) -> dict[str, Sequence[Problem] | None]:
+    def _read_stores(self) -> dict[str, _Reading | None]:
         found = read_each(self._apps, self._read, purpose="watch", timeout=self._timeout)
         errors = {name: one_line(str(each)) for name, each in found.items() if isinstance(each, RotaError)}
         for name, error in errors.items():
@@ -67,9 +78,12 @@ class Watcher:
         self._errors = errors
         return {name: None if isinstance(each, RotaError) else each for name, each in found.items()}
 
-    def _read(self, name: str) -> Sequence[Problem]:
+    def _read(self, name: str) -> _Reading:
+        app = self._apps[name]
+        earlier = [alert.finding for alert in self._saved.state.alerts if alert.finding.store == name]
         try:
-            return self._check(self._apps[name])
+            problems = self._check(app)
+            return problems, unjudged(app.store, earlier, problems, app.now())
         except RotaError:
             raise
         except Exception as error:  # a damaged or custom store must not end the watch of the others
@@ -82,8 +96,9 @@ class Watcher:
         if dropped := len(undelivered) - len(kept):
             log.error("gave up on the oldest messages for %s: %d dropped", target.label, dropped)
             undelivered[:] = kept
+        most = 1 if target.is_pager else _MAX_LISTED
         while undelivered:
-            changes, rest = split_first(undelivered[0]) if target.is_pager else (undelivered[0], None)
+            changes, rest = split(undelivered[0], most, lambda part: target.fits(self._compose(part)))
             try:
                 target.send(self._compose(changes), self._incident(changes))
             except DeliveryFailed as error:

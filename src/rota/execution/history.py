@@ -10,19 +10,22 @@ import logging
 import os
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from operator import sub
 
 from msgspec import json
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota.codec import kind_and_message
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
+from rota.execution.streaks import StreakWriter
 from rota.model import (
     Activity,
     Again,
     Cancelled,
+    Claimed,
     Completion,
     Failed,
     Histogram,
@@ -33,14 +36,17 @@ from rota.model import (
     Released,
     ScheduleKey,
     Snoozed,
+    State,
     Succeeded,
     WorkerRow,
 )
+from rota.model.context_facts import SCHEDULE
 from rota.model.jobs import EXPIRED
 from rota.model.workers import ResourceUsage
-from rota.rules.history import MINUTE, OTHER, PENDING, VERSION, Batch, depths_of, floor
+from rota.rules.history import HOUR, MINUTE, OTHER, PENDING, VERSION, Batch, depths_of, floor
 from rota.rules.pauses import last_resume
 from rota.rules.series import RESUMED
+from rota.rules.streaks import FailureRecord, Streak
 from rota.stores.base import HistoryStore, Store
 from rota.stores.shared.declarations import declaration_row
 from rota.stores.shared.history import history_of, last_rollup_in, roll_up_pending
@@ -89,6 +95,31 @@ class _Second:
         self.untimed: Counter[_Key] = Counter()
         self.calls: defaultdict[_Key, list[int]] = defaultdict(list)
         """The size of each call of a batch task, by its leader."""
+        self.failures: list[tuple[str, str, FailureRecord, bool]] = []
+        """The queue, task and undated record of each permanent failure, and whether the store keeps its job."""
+        self.runs: set[tuple[str, str, str]] = set()
+        """The queue, task and schedule of the scheduled runs that succeeded."""
+
+    def note(self, job: Claimed, end: Completion) -> None:
+        """Keep what a streak needs beyond the counts."""
+        schedule = None if (run := SCHEDULE.read(job.context)) is None else run[0]
+        if isinstance(end.outcome, Failed):
+            self.failures.append((job.queue, job.task, FailureRecord(job.id, 0, end.outcome.failure.type, schedule), end.keep))
+        elif schedule is not None and isinstance(end.outcome, Succeeded):
+            self.runs.add((job.queue, job.task, schedule))
+
+    def streaks(self, at: Micros) -> Iterator[Streak]:
+        """Yield the parts of streaks, given the second's start. As in the history, a success is dated to its end."""
+        end = at + SECOND - 1
+        for key in (*self.timed, *self.untimed):
+            queue, task, outcome = key
+            if task != OTHER and outcome is not Released:  # any worker releases a task that it does not know
+                expiries = {at: self.untimed[key]} if outcome is _Expired else {}
+                yield Streak(task, queue, at, at, end if outcome is Succeeded else 0, expiries=expiries)
+        for queue, task, failure, _ in self.failures:
+            yield Streak(task, queue, at, at, failures=(replace(failure, at=at),))
+        for queue, task, schedule in self.runs:
+            yield Streak(task, queue, at, at, schedules={schedule: end})
 
 
 class HistoryRecorder:
@@ -102,6 +133,7 @@ class HistoryRecorder:
         self._store = store
         self._history = history
         self._table = SeriesTable(history)
+        self._streaks = StreakWriter(store)
         self._clock = clock
         self._writer = os.urandom(8).hex() if resends else ""
         self._sequence = 0
@@ -135,7 +167,7 @@ class HistoryRecorder:
     @property
     def has_data(self) -> bool:
         """Whether some attempts are not known to be stored."""
-        return bool(self._seconds or self._unsent or self._unconfirmed)
+        return bool(self._seconds or self._unsent or self._unconfirmed or self._streaks.unsent)
 
     def ended(self, attempts: Iterable[tuple[Attempt, object]], completions: list[Completion], counted: Container[str]) -> None:
         """Add the attempts whose completions the store has accepted."""
@@ -150,12 +182,18 @@ class HistoryRecorder:
                     continue
                 job, started = attempt.job, attempt.started
                 if end.outcome is not outcome or job.task != task or job.queue != queue or started is None:  # or else as before
-                    expired = isinstance(end.outcome, Cancelled) and end.outcome.reason == EXPIRED
-                    if expired or started is None:
-                        second.untimed[job.queue, job.task, _Expired if expired else type(end.outcome)] += 1
+                    outcome = end.outcome
+                    kind: type = type(outcome)
+                    if kind is not Succeeded or job.context:
+                        second.note(job, end)
+                        kind = _Expired if isinstance(outcome, Cancelled) and outcome.reason == EXPIRED else kind
+                        outcome = None  # the items of a batch may share one, and each has to be noted
+                    if kind is _Expired or started is None:
+                        second.untimed[job.queue, job.task, kind] += 1
+                        outcome = None
                         continue
-                    queue, task, outcome = job.queue, job.task, end.outcome
-                    numbers = second.timed[queue, task, type(outcome)]
+                    queue, task = job.queue, job.task
+                    numbers = second.timed[queue, task, kind]
                 numbers += (started // 1000 if now is None else now - end.took), end.took, job.due
                 if attempt.call_log is not None:
                     second.calls[queue, task, type(end.outcome)].append(attempt.call_log.size)
@@ -169,6 +207,8 @@ class HistoryRecorder:
         with self._lock:
             for job in jobs:
                 self._second(now).untimed[job.queue, job.task, Lost] += 1
+                if job.state is State.FAILED:
+                    self._second(now).failures.append((job.queue, job.task, FailureRecord(job.id, 0, "WorkerLost"), False))
 
     def expired(self, promoted: Promoted) -> None:
         """Add the jobs that the store cancelled in this call because they had expired."""
@@ -226,9 +266,16 @@ class HistoryRecorder:
             roll_up_pending(self._history, depths_of(self._store.unfinished(), self._resumed, paused, now), now)
         elif pending >= _MAX_PENDING:
             roll_up_pending(self._history, None, now)
+        self._streaks.send()
+        if sample and floor(last_rollup_in(rows), HOUR) != floor(now, HOUR):
+            self._streaks.delete_obsolete(now)
 
     def _sum_up(self, seconds: Mapping[int, _Second]) -> None:
         """Turn buffered attempts into unsent sums."""
+        self._streaks.add(
+            (part for at, second in seconds.items() for part in second.streaks(at * SECOND + self._offset)),
+            (failure.id for second in seconds.values() for _, _, failure, is_kept in second.failures if is_kept),
+        )
         timed: defaultdict[tuple[Micros, _Key], list[int]] = defaultdict(list)
         counts: Counter[tuple[Micros, _Key]] = Counter()
         calls: defaultdict[tuple[Micros, _Key], list[int]] = defaultdict(list)

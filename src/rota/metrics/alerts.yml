@@ -62,12 +62,17 @@ groups:
           summary: "A job does not end ({{ $labels.trouble }}): run `rota check --jobs`, then `rota jobs stack ID`."
 
       - alert: RotaQueueWaitHigh
-        # A backlog that shrinks is left out.
+        # A backlog is left out if it shrinks fast enough to end within ten minutes, or shrinks behind a limit.
         expr: |
           max by (job, store, queue) (rota_queue_wait_seconds) > 600
           unless (
+            1.5 * sum by (job, store, queue) (max by (job, store, queue, state) (rota_jobs{state=~"queued|held"}))
+            < sum by (job, store, queue) (max by (job, store, queue, state) (avg_over_time(rota_jobs{state=~"queued|held"}[10m])))
+          )
+          unless (
             sum by (job, store, queue) (max by (job, store, queue, state) (rota_jobs{state=~"queued|held"}))
             < sum by (job, store, queue) (max by (job, store, queue, state) (avg_over_time(rota_jobs{state=~"queued|held"}[10m])))
+            and max by (job, store, queue) (rota_jobs{state="held"}) > 0
           )
         for: 2m
         labels:

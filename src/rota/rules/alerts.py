@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -39,6 +39,16 @@ class Finding(Struct, frozen=True):
     jobs: int = 0
     job: str | None = None
 
+    @property
+    def queue(self) -> str:
+        """The queue that it concerns, or an empty string."""
+        return "".join(self.identity[1:2])
+
+    @property
+    def task(self) -> str:
+        """The task that it concerns, or an empty string."""
+        return "".join(self.identity[2:3])
+
 
 class Alert(Struct, frozen=True):
     """A problem, from the round that first found it until it has been gone for `Policy.hold`."""
@@ -68,12 +78,17 @@ class Changes(Struct, frozen=True):
 
 
 def evaluate(
-    state: AlertState, found: Mapping[str, Sequence[Problem] | None], policy: Policy, now: Micros
+    state: AlertState,
+    found: Mapping[str, Sequence[Problem] | None],
+    policy: Policy,
+    now: Micros,
+    unjudged: Container[Finding] = (),
 ) -> tuple[AlertState, Changes | None]:
     """Return the state after a round, and the message to send, if any.
 
     `found` has the problems of each store, or `None` if it is unavailable. That is a problem itself, and the store's other
-    alerts stay as they are. An alert is announced once, and once more if it turns from a warning into an outage.
+    alerts stay as they are. So do those whose finding is `unjudged`. An alert is announced once, and once more if it turns from
+    a warning into an outage.
     """
     step = min(max(0, now - state.at), policy.max_step)
     findings = _findings(found, policy.severity)
@@ -92,6 +107,9 @@ def evaluate(
         if found[alert.finding.store] is None:
             kept.append(alert)
             continue
+        if alert.finding in unjudged:
+            kept.append(replace(alert, gone_at=None, absent=0))
+            continue
         gone = replace(alert, gone_at=now) if alert.gone_at is None else replace(alert, absent=alert.absent + step)
         if gone.absent < policy.hold:
             kept.append(gone)
@@ -101,11 +119,18 @@ def evaluate(
     return AlertState(now, tuple(kept)), Changes(now, tuple(firing), tuple(resolved)) if firing or resolved else None
 
 
-def split_first(changes: Changes) -> tuple[Changes, Changes | None]:
-    """Return the first problem of a message as a message of its own, and the rest, if any."""
-    resolved = 0 if changes.firing else 1
-    rest = Changes(changes.at, changes.firing[1:], changes.resolved[resolved:])
-    return Changes(changes.at, changes.firing[:1], changes.resolved[:resolved]), rest if rest.firing or rest.resolved else None
+def split(changes: Changes, most: int, fits: Callable[[Changes], bool]) -> tuple[Changes, Changes | None]:
+    """Return a message of the first problems, as many as fit but at least one, and the rest, if any."""
+
+    def cut(number: int) -> tuple[Changes, Changes]:
+        resolved = max(0, number - len(changes.firing))
+        return (
+            Changes(changes.at, changes.firing[:number], changes.resolved[:resolved]),
+            Changes(changes.at, changes.firing[number:], changes.resolved[resolved:]),
+        )
+
+    first, rest = cut(next((number for number in range(most, 1, -1) if fits(cut(number)[0])), 1))
+    return first, rest if rest.firing or rest.resolved else None
 
 
 def still_deliverable(undelivered: Sequence[Changes], now: Micros) -> list[Changes]:

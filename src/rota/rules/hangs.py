@@ -31,7 +31,7 @@ _WITH_UNDATED_PROGRESS: Micros = 86_400 * SECOND
 
 
 class TaskTraits(Protocol):
-    """The options of a task that decide what ends or deletes its jobs. Only a process with the task's code knows them."""
+    """The options of a task that decide what ends its jobs. Only a process with the task's code knows them."""
 
     @property
     def timeout(self) -> Micros | None: ...
@@ -41,9 +41,6 @@ class TaskTraits(Protocol):
 
     @property
     def is_coroutine(self) -> bool: ...
-
-    @property
-    def failed_retention(self) -> Micros: ...
 
 
 class _Progress(Struct):

@@ -107,6 +107,8 @@ class ProblemKind(StrEnum):
     """A queue's backlog is growing."""
     SEQUENCE = "sequence"
     """A sequence stands still behind a job that failed."""
+    STOPPED_SCHEDULE = "stopped-schedule"
+    """A schedule's later runs do not succeed, because one job hangs or holds its key."""
     STRANDED = "stranded"
     """Followers are still cancelled, although the job that cancelled them has been retried."""
     STUCK_QUEUE = "stuck-queue"
@@ -125,6 +127,7 @@ JOB_PROBLEMS = (
     ProblemKind.CRASHING,
     ProblemKind.BACKLOG,
     ProblemKind.SEQUENCE,
+    ProblemKind.STOPPED_SCHEDULE,
     ProblemKind.STRANDED,
     *HANGS,
 )
@@ -229,14 +232,15 @@ def problems(
     stored: Sequence[StoredSchedule] = (),
     versions: Sequence[VersionCount] = (),
     queues: Mapping[ScheduleKey, str] | None = None,
-    draining: Container[str] = (),
+    excused: Container[tuple[str, str]] = (),
 ) -> list[Problem]:
     """Return all problems, the most serious kind first.
 
     `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
     and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
     transactions have locked, by queue and task. `stored` has the stored schedules that are due first, and some of every task.
-    `queues` has the queue of each overdue schedule, where it is known. `draining` has the queues whose backlog shrinks.
+    `queues` has the queue of each overdue schedule, where it is known. `excused` has the queues and tasks whose long wait
+    is only a warning.
 
     Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
     """
@@ -259,7 +263,7 @@ def problems(
     found += _awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
     found += _overdue_schedules(schedules, declared, queues or {}, live, max_wait, now)
     found += _unserved_schedules(stored, live, max_wait, now)
-    found += _long_waits(waiting, max_wait, now, locked or {}, draining)
+    found += _long_waits(waiting, max_wait, now, locked or {}, excused)
     if max_pause is not None:
         found += _long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += [_cannot_prune(worker) for worker in leased if worker.cannot_prune][:1]
@@ -336,6 +340,23 @@ def is_draining(waiting: int, depths: Sequence[int]) -> bool:
     return waiting * len(depths) < sum(depths)
 
 
+def ends_soon(waiting: int, started: int, span: Micros, limit: Micros) -> bool:
+    """Return whether the waiting jobs will all have started within the limit and 15 minutes, if `started` do in each `span`.
+
+    >>> [ends_soon(waiting, 30, 60 * SECOND, 600 * SECOND) for waiting in (300, 301)]
+    [True, False]
+    """
+    return waiting * span <= started * min(limit, RECENT)
+
+
+def is_held_back(count: Count, counts: Iterable[Count]) -> bool:
+    """Return whether a limit holds the first of a task's due jobs in a queue. Workers hold jobs as they reach them."""
+    return any(
+        (each.queue, each.task, each.state) == (count.queue, count.task, State.HELD) and each.oldest <= count.oldest
+        for each in counts
+    )
+
+
 def still_declared(
     keys: Iterable[ScheduleKey], own: Mapping[ScheduleKey, str], live: Sequence[WorkerRow], declarations: Sequence[Declaration]
 ) -> set[ScheduleKey]:
@@ -370,6 +391,7 @@ def stuck_sequence(head: JobRow) -> Problem:
         queue=head.queue,
         job=head.id,
         severity=Severity.of(outage=head.state.final),
+        subject=head.id,
         redacted=redacted,
     )
 
@@ -685,7 +707,7 @@ def _long_waits(
     limits: WaitLimits,
     now: Micros,
     locked: Mapping[tuple[str, str], Sequence[Micros]],
-    draining: Container[str],
+    excused: Container[tuple[str, str]],
 ) -> list[Problem]:
     found = []
     for count in waiting:
@@ -702,6 +724,6 @@ def _long_waits(
                 f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} "
                 f"for {format_seconds(round(waited / SECOND))}, longer than {format_seconds(max_wait / SECOND)}: {advice}"
             )
-            severity = Severity.of(outage=count.queue not in draining)
+            severity = Severity.of(outage=(count.queue, count.task) not in excused)
             found.append(Problem(ProblemKind.WAITING, text, count.jobs, task=count.task, queue=count.queue, severity=severity))
     return found

@@ -14,7 +14,7 @@ from msgspec.structs import astuple, replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import Activity, Depth, HistoryRange, State, Unfinished
 from rota.rules.pauses import is_queue_paused, last_resume
-from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, WORKERS
+from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, STREAKS, STREAKS_VERSION, WORKERS
 
 MINUTE: Micros = 60 * SECOND
 HOUR: Micros = 60 * MINUTE
@@ -176,6 +176,8 @@ def all_series(index: Index) -> list[str]:
         PENDING,
         RESUMED,
         WORKERS,
+        STREAKS,
+        STREAKS_VERSION,
         AUDIT,
         AUDIT_SUBJECTS,
         *AUDIT_JOBS,

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from math import sqrt
+from shlex import quote
 
 from msgspec import Struct
 
@@ -14,6 +15,7 @@ from rota.model import Activity
 from rota.model.queries import FailedJob
 from rota.rules.health import FAILING_RATE, FAILURE_REPORTED_FOR, RECENT, Period, Problem, ProblemKind, Severity
 from rota.rules.history import HOUR, OTHER, RETENTION
+from rota.rules.streaks import MAX_FAILURES, Streak
 
 _ONGOING: Micros = 300 * SECOND
 """How long a busy task must go without a failure to have recovered."""
@@ -32,6 +34,8 @@ _DEVIATIONS = 4
 """By how many standard deviations failures must exceed their usual number. A watcher tries its luck at every round."""
 _ABANDON = "rota.signals.Abandon"
 """The error type under which `Abandon` is stored."""
+RETRY = "rota.signals.Retry"
+"""The same for `Retry`. A job that waits after it is polling, and has not failed."""
 
 
 class Usual(Struct, frozen=True):
@@ -51,6 +55,7 @@ class TaskHealth(Struct, frozen=True):
 
     task: str
     failed: Sequence[FailedJob]
+    """Latest first: its retained jobs, and the pruned ones that its streak has."""
     retrying: Sequence[FailedJob]
     last_success: Micros
     """As `last_success` returns it."""
@@ -58,14 +63,20 @@ class TaskHealth(Struct, frozen=True):
     """One for each of `SPANS`."""
     run_failed: bool = False
     """Whether a scheduled run has failed permanently, and no success has made up for it."""
-    keep_failed: Micros | None = None
-    """How long its failed jobs are kept. `None` if that is unknown, or if `failed` may lack some that are kept."""
+    streak: Streak | None = None
+    pruned: Container[str] = ()
+    """The ids of the `failed` jobs that only the streak has."""
+    is_polling: bool = False
+    """Whether jobs wait after `Retry`. They are not among `retrying`."""
 
     def activity(self, span: Micros) -> Activity:
         return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
 
+    def since(self, span: Micros) -> Micros:
+        return self.periods[SPANS.index(span)].since
+
     def within(self, span: Micros, jobs: Sequence[FailedJob]) -> list[FailedJob]:
-        return [job for job in jobs if job.failed_at >= self.periods[SPANS.index(span)].since]
+        return [job for job in jobs if job.failed_at >= self.since(span)]
 
     @property
     def unrecovered(self) -> list[FailedJob]:
@@ -73,13 +84,16 @@ class TaskHealth(Struct, frozen=True):
         return [job for job in (*self.failed, *self.retrying) if job.failed_at > self.last_success]
 
 
-def last_success(total: Activity, retained: Micros, retained_since: Micros, now: Micros) -> Micros:
+def last_success(streak: Streak | None, total: Activity, retained: Micros, retained_since: Micros, now: Micros) -> Micros:
     """Return the latest time at which a task may have succeeded.
 
     `total` is its history, and `retained` its last success among the retained jobs, which are complete from `retained_since`.
-    They fill in for a history that lags, or that has no trace of the task's failures.
+    They fill in for a streak that lags, and for workers that record none.
     """
     known_since = now - RETENTION[HOUR] if total.errors or total.expired else retained_since
+    if streak is not None:
+        # A streak is dated to the second, by a worker's estimate of the store's clock.
+        known_since = max(streak.last_success, min(known_since, streak.since - SECOND))
     return max(total.last_success, retained, known_since)
 
 
@@ -115,9 +129,13 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     if recovered and span == RECENT:
         return False
     activity, kept = health.activity(span), health.within(span, health.failed)
-    # Failures that only the history has were retried or deleted, unless their jobs may not have been kept that long.
-    dealt_with = recovered or (health.keep_failed or 0) > span
-    failed = _without_abandons(kept) + (0 if dealt_with else max(0, activity.failed - len(kept)))
+    if health.streak is not None and not activity.succeeded and health.streak.last_success >= health.since(span):
+        return False  # neither the history nor the retained jobs count its successes
+    failed = _without_abandons(kept)
+    # Failures that only the history has were retried or deleted, unless there is no streak, or it has no room for them.
+    if not recovered and (health.streak is None or len(kept) >= MAX_FAILURES):
+        unlisted = max(0, activity.failed - len(kept))
+        failed += unlisted if health.streak is None else unlisted * failed // len(kept)
     failing = failed + len(health.within(span, health.retrying))
     return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
         failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
@@ -129,7 +147,13 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     task, recent, outage = health.task, health.activity(RECENT), is_outage(health, usual)
     since = min(now - FAILURE_REPORTED_FOR, health.last_success) if outage else now - FAILURE_REPORTED_FOR
     jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
-    has_failures = jobs or (recent.failed if recent.succeeded else recent.errors) >= _MIN_FAILURES
+    jobs = jobs or list(health.failed[:1] if health.run_failed and outage else ())
+    # The history also has the failures of jobs that have since been retried or deleted. A streak does not.
+    if recent.succeeded:
+        unlisted = recent.failed if health.streak is None else 0
+    else:
+        unlisted = recent.failed if health.is_polling else recent.errors
+    has_failures = jobs or unlisted >= _MIN_FAILURES
     errors = max(recent.errors, len(health.within(RECENT, jobs)))
     works = errors < FAILING_RATE * (errors + recent.succeeded)
     if task == OTHER or not (outage or (has_failures and not works)):
@@ -140,11 +164,14 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     if not jobs:
         text += "" if recent.succeeded else ", and none has succeeded since"
         return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
-    if outage and health.failed and health.keep_failed and health.keep_failed < RETENTION[HOUR]:
-        # The store cannot tell a pruned job from one that someone has deleted.
-        text += ", and this alert also ends without a recovery when keep_failed prunes its jobs"
-    [(kind, _)] = Counter(job.error_type for job in jobs).most_common(1)
-    sample = max((job for job in jobs if job.error_type == kind), key=lambda job: job.failed_at)
+    kept = [job for job in jobs if job.id not in health.pruned]
+    [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
+    if not kept:
+        text += f": {one_line(kind) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
+        if outage:
+            text += f"; this ends when it succeeds, or with rota jobs delete --status failed --task {quote(task)}"
+        return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity)
+    sample = max((job for job in kept if job.error_type == kind), key=lambda job: job.failed_at)
     error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
     redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
     return Problem(

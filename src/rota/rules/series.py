@@ -8,6 +8,8 @@ RESUMED, WORKERS = "resumed", "workers"
 """When queues were resumed, and the names of workers."""
 USAGE, STACK_REQUESTS, STACKS, DECLARATIONS = "usage", "stack-requests", "stacks", "declarations"
 """The series about live workers, which a transfer leaves behind."""
+STREAKS, STREAKS_VERSION = "streaks", "streaks-version"
+"""One row for each task, and the row that every change of them swaps; see `rota.rules.streaks`."""
 AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
 AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))
 """The audit log; see `rota.admin.audit`."""

@@ -16,7 +16,7 @@ from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change, enqueued_by
 from rota.admin.counts import all_counts
 from rota.admin.followers import cancelled_followers
-from rota.admin.jobs import BATCH_SIZE, Where, find_all
+from rota.admin.jobs import BATCH_SIZE, Where, dismiss_pruned, find_all
 from rota.admin.records import changed_record
 from rota.admin.search import Search, all_matches
 from rota.app import Rota
@@ -80,6 +80,8 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
             print_json([*bulk.done, *bulk.revived])
         else:
             _report(bulk, total, counted)
+        if counted and before is None and dismiss_pruned(app.store, change.transition, where):
+            echo(f"rota check no longer counts the pruned jobs of {one_line(where.task or '')}", err=options.as_json)
         report_stranded(bulk, options.as_json)
 
 

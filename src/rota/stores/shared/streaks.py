@@ -1,0 +1,74 @@
+"""Reads and changes the tasks' streaks, in any store that keeps series."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Mapping
+
+from msgspec import json
+from msgspec.structs import replace
+
+from rota._utils.ids import new_id
+from rota.errors import StoreUnavailable
+from rota.model import Filter, State
+from rota.rules.series import STREAKS, STREAKS_VERSION, position_of
+from rota.rules.streaks import Streak
+from rota.stores.base import Store
+from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+
+_MAX_TRIES = 50
+
+Change = Callable[[Mapping[str, Streak]], Mapping[str, Streak | None]]
+"""Returns the streaks to write, and `None` for those to delete, given the stored ones. It may be called more than once."""
+
+
+def read_streaks(store: Store) -> dict[str, Streak]:
+    """Return the streaks by task. Workers of 0.3.0, and those without history, record none."""
+    table = series_table(store)
+    rows = [] if table is None else table.read([SeriesRange(STREAKS)])[1]
+    return {streak.task: streak for _, streak in decoded(rows, STREAKS, Streak)}
+
+
+def change_streaks(store: Store, change: Change, tasks: Collection[str] | None = None) -> None:
+    """Apply a change to the streaks of these tasks, or of all, atomically. Raises `StoreError`.
+
+    Even an empty change makes a concurrent one start again, so what that one has read elsewhere in the store is read again.
+    """
+    if (table := series_table(store)) is None:
+        return
+    positions = None if tasks is None else set(map(position_of, tasks))
+    ranges = [SeriesRange(STREAKS)] if positions is None else [SeriesRange(STREAKS, at, at) for at in positions]
+    for _ in range(_MAX_TRIES):
+        _, rows = table.read([SeriesRange(STREAKS_VERSION), *ranges])
+        expected = next((row.data for row in rows if row.series == STREAKS_VERSION), None)
+        stored = {streak.task: streak for _, streak in decoded(rows, STREAKS, Streak)}
+        changed = {position_of(task): new for task, new in change(stored).items() if new != stored.get(task)}
+        delete = [SeriesRange(STREAKS, at, at) for at, new in changed.items() if new is None]
+        put = [SeriesRow(STREAKS, at, json.encode(new).decode()) for at, new in changed.items() if new is not None]
+        if not (rows or changed) or table.swap(expected, SeriesRow(STREAKS_VERSION, 0, new_id()), delete, put):
+            return
+    raise StoreUnavailable("other processes keep changing the record of the tasks' failures: try again")
+
+
+def dismiss_jobs(store: Store, ids: Collection[str]) -> None:
+    """Forget the failures of jobs that someone has retried or deleted. Pruning does not call this."""
+    gone = set(ids)
+
+    def without(streak: Streak) -> Streak:
+        return replace(streak, failures=tuple(each for each in streak.failures if each.id not in gone))
+
+    change_streaks(store, lambda stored: {task: without(streak) for task, streak in stored.items()})
+
+
+def dismiss_deleted(store: Store, deleted: Filter) -> bool:
+    """If all of a task's failed or cancelled jobs were deleted, forget the pruned ones too. Return whether there were any."""
+    if deleted.task is None or deleted != Filter(deleted.states, task=deleted.task):
+        return False
+    failed, expired = (state in (deleted.states or State) for state in (State.FAILED, State.CANCELLED))
+
+    def without(streak: Streak) -> Streak:
+        return replace(streak, failures=() if failed else streak.failures, expiries={} if expired else streak.expiries)
+
+    if (before := read_streaks(store).get(deleted.task)) is None or without(before) == before:
+        return False
+    change_streaks(store, lambda stored: {task: without(streak) for task, streak in stored.items()}, [deleted.task])
+    return True
