@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from cli.conftest import Call
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.admin.transfer import move
 from rota.execution.streaks import StreakWriter
 from rota.rules.health import Problem
 from rota.rules.history import HOUR
@@ -77,17 +77,16 @@ def test_concurrent_workers_lose_no_failure(app: Rota) -> None:
     assert len(read_streaks(app.store)["pay"].failures) == 20
 
 
-@pytest.mark.slow
-@pytest.mark.all_stores
-def test_an_outage_outlasts_a_transfer(store_url: str, tmp_path: Path, clock: Clock) -> None:
-    source = f"sqlite:///{tmp_path}/source.db"
-    with Rota(source, clock=clock, keep_failed=0) as app:
+def test_deleting_all_of_a_tasks_failed_jobs_forgets_the_pruned_ones(tmp_path: Path) -> None:
+    with Rota(f"sqlite:///{tmp_path}/jobs.db", keep_failed=0) as app:
         app.task(name="pay", retry=False)(lambda: 1 / 0).enqueue_many([()] * 3)
         app.drain()
-    assert move(source, store_url).differences == []
-    clock.forward(7_200)
-    with Rota(store_url, clock=clock) as app:
-        assert [each.task for each in failing(app)] == ["pay"]
+        command = failing(app)[0].text.partition("with rota ")[2].split()
+        for more in (["--dry-run"], ["--key", "other"]):
+            Call()(*command, "--url", app.url, *more)
+            assert failing(app)
+        assert "no longer counts the pruned jobs of pay" in Call()(*command, "--url", app.url)
+        assert not failing(app)
 
 
 def test_the_success_of_a_worker_that_records_no_streak_ends_an_outage(

@@ -32,3 +32,14 @@ def test_the_history_of_the_source_replaces_that_of_the_target(urls: tuple[str, 
     with Rota(urls[1], clock=clock) as target:
         assert (target.history(), target.history_by("task"), target.history_totals()) == expected
         assert target.stats().oldest_wait == 0
+
+
+def test_an_outage_whose_jobs_are_not_kept_outlasts_a_transfer(urls: tuple[str, str]) -> None:
+    clock = Clock()
+    with Rota(urls[0], clock=clock, keep_failed=0) as source:
+        source.task(name="pay", retry=False)(lambda: 1 / 0).enqueue_many([()] * 3)
+        source.drain()
+    assert move(*urls).differences == []
+    clock.forward(7_200)
+    with Rota(urls[1], clock=clock) as target:
+        assert [(each.task, each.severity) for each in target.check(jobs=True) if each.task] == [("pay", "critical")]
