@@ -330,7 +330,7 @@ def history_is_full(site: Site, *, recovers: bool = False) -> None:
     site.run(2, jobs(other, 1))
     site.mark()
     site.run(1, jobs(work, 0, 2 if recovers else 4))
-    site.run(3, jobs(work, 50 * recovers, 1 * recovers))
+    site.run(6, jobs(work, 50 * recovers, 1 * recovers))
     site.run(3 * HOUR, jobs(other, 1), step=HOUR)
 
 
