@@ -240,3 +240,19 @@ def test_a_misspelt_fixed_argument_refuses_the_call(app):
 def test_invalid_terms_of_a_tenants_grant_are_refused(terms):
     with pytest.raises(ConfigError, match=next(iter(terms))):
         Grant("acme", **terms)
+
+
+@pytest.mark.parametrize(
+    ("own", "calls"), [(True, [["acme", "acme"], ["bakery", "bakery"]]), (False, [["acme", "bakery"] * 2])]
+)
+def test_an_owners_items_share_a_call_with_nobody_elses(app, own, calls):
+    @app.batch(name="quote", size=4, wait=0, retry=None)
+    def quote(customers: list[str]) -> None:
+        raise ValueError(customers)
+
+    clients = {user: owner(app, user, own=own, tasks=["quote"]).client for user in ("acme", "bakery")}
+    for user in [*clients] * 2:
+        clients[user].post("/v1/tasks/quote/jobs", json={"args": [user]})
+    app.drain()
+    shown = [{job["reason"] for job in client.get("/v1/jobs?task=quote").json()["jobs"]} for client in clients.values()]
+    assert shown == [{str(calls[0])}, {str(calls[-1])}]

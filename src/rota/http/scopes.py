@@ -15,6 +15,7 @@ from rota.errors import ConfigError
 from rota.http.access import SCOPED_OPTIONS, Action, Grant
 from rota.http.problems import HttpError
 from rota.model import JobRow, NewJob
+from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.model.context_facts import OWNER
 from rota.model.jobs import json_keys
 from rota.rules.options import NAME_LIMIT, check_name
@@ -90,7 +91,10 @@ def owned(grant: Grant, job: NewJob) -> NewJob:
     """Record who enqueues a job under a restricted grant."""
     if not grant.is_restricted:
         return job
-    return replace(job, context=OWNER.add(job.context, owner_name(grant)))
+    context = OWNER.add(job.context, owner_name(grant))
+    if grant.own and context.startswith(BATCH_PREFIX):  # the items of a call share its error and its progress note
+        context = in_subgroup(context, owner_name(grant))
+    return replace(job, context=context)
 
 
 def permits(grant: Grant, action: Action, row: JobRow) -> bool:
