@@ -7,7 +7,7 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from fractions import Fraction
 from pathlib import Path
-from typing import Annotated, NamedTuple, TypedDict, Unpack
+from typing import Annotated, Literal, NamedTuple, TypedDict, Unpack
 from uuid import UUID
 
 import attrs
@@ -113,6 +113,10 @@ def declare(app):
     @named("export")
     def export(export: Export) -> Export:
         return export
+
+    @named("rows")
+    def rows(rows: list, corner: tuple[int, str], width: Literal["auto", 1, 2] = 1) -> tuple[int, str]:
+        return corner
 
     @named("a.b")
     def by_number(order: order_of(int)) -> None: ...

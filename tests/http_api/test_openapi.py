@@ -12,6 +12,7 @@ from starlette.testclient import TestClient
 
 from http_api.catalog import declare
 from rota import Rota
+from rota.codec.json_schema import rewrite
 from rota.http import Api, Grant
 from rota.http.enqueue import CallOptions
 from rota.http.routes import ROUTES
@@ -55,6 +56,8 @@ CALLS = [
     ("spread", {"args": [1], "kwargs": {"second": "a"}}, {"args": [1], "kwargs": {"third": "a"}}),
     ("flags", {"args": [[None]], "kwargs": {"loud": True}}, {"args": [1], "kwargs": {"loud": 1}}),
     ("export", {"args": [{"pages": 1}]}, {}),
+    ("rows", {"args": [[], [1, "a"], "auto"]}, {"args": [[], [1, "a"], 3]}),
+    ("rows", {"args": [[1, "a"], [1, "a"]]}, {"args": [[], [1, "a", 2]]}),
     ("a.b", {"args": [{"line": {"sku": 1}}]}, {"args": [{"line": {"sku": "1"}}]}),
     ("a%2Fb", {"args": [{"line": {"sku": "1"}}]}, {"args": [{"line": {"sku": 1}}]}),
     ("%7B%C3%BC%7D%3F%23%25%3Cb%3E", {}, {"args": [1]}),
@@ -153,3 +156,15 @@ def test_the_document_leaves_out_what_a_grant_fixes(app):
     assert list(document["paths"]) == ["/v1/tasks/resize/jobs"]
     assert fits({"kwargs": {"size": "small"}}, "resize_call", document)
     assert not fits({"args": ["small"]}, "resize_call", document)
+
+
+def test_an_array_has_a_schema_for_its_items_and_an_enum_one_type(app):
+    """openapi-python-client otherwise drops the operation, and for `"items": false` the whole client."""
+
+    def check(schema):
+        assert schema.get("type") != "array" or isinstance(schema.get("items"), dict), schema
+        assert len({type(each) for each in schema.get("enum", ()) if each is not None}) <= 1, schema
+        return schema
+
+    for schema in document_of(app)["components"]["schemas"].values():
+        rewrite(schema, check)

@@ -81,6 +81,14 @@ class Schemas:
                 schema["anyOf"] = schema.pop("oneOf")
             if schema.get("format") == "decimal":  # validators do not know this format
                 schema.setdefault("pattern", r"^([+-]?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]{1,6})?|-?Infinity|NaN)$")
+            if schema.get("items") is False:  # some generators can read only an object here
+                schema.setdefault("maxItems", len(schema.get("prefixItems", ())))
+            if schema.get("type") == "array":
+                schema["items"] = schema.get("items") or {}
+            kinds = dict.fromkeys(map(type, schema.get("enum", ())))
+            if len(kinds.keys() - {type(None)}) > 1 and "anyOf" not in schema:  # and only an enum of one type
+                values = schema.pop("enum")
+                schema["anyOf"] = [{"enum": [each for each in values if type(each) is kind]} for kind in kinds]
             if "required" in schema:  # Pydantic's computed fields are not stored
                 fields = schema.get("properties", {})
                 schema["required"] = [name for name in schema["required"] if not fields.get(name, {}).get("readOnly")]

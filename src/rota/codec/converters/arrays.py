@@ -48,7 +48,7 @@ class NumpyArray(Converter):
         return array
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return {"type": "array"}
+        return {"type": "array", "items": {}}
 
 
 def is_array_class(cls: object) -> bool:

@@ -85,7 +85,8 @@ class Tuple(Converter):
 
     def json_schema(self, schemas: Schemas) -> Schema:
         items = [item.json_schema(schemas) for item in self._items]
-        return {"type": "array", "prefixItems": items, "minItems": len(items) - self._optional, "maxItems": len(items)}
+        lengths = {"minItems": len(items) - self._optional, "maxItems": len(items)}
+        return {"type": "array", "prefixItems": items, "items": {}} | lengths
 
     def _pair(self, items: Sequence[Any], path: str) -> list[tuple[Converter, Any, str]]:
         if not len(self._items) - self._optional <= len(items) <= len(self._items):
