@@ -55,6 +55,40 @@ def later():
     url = app.conf.broker_url
     redis.Redis.from_url(url).llen("celery")
     redis.from_url("redis://cache").llen("visits")
+    client = app.broker_connection().channel().client
+    client.llen("celery")
+"""
+EXPIRING = """
+import os, time
+from datetime import datetime
+import rota.celery
+from celery import Celery, signals
+from rota import Rota
+from rota.celery import beat
+from rota.tasks.schedules import scheduled_job
+
+url = os.environ["STORE"]
+app, jobs, sent = Celery("shop", broker=f"rota+{url}"), Rota(url), []
+app.conf.beat_schedule = {
+    name: {"task": "poll", "schedule": seconds, "options": {"expires": expires}}
+    for name, seconds, expires in [("often", 10, 5), ("hourly", 3600, 5), ("fraction", 0.5, 0.4)]
+}
+beat.declare(app, jobs, url, "celery")
+signals.before_task_publish.connect(lambda headers, **_: sent.append(headers), weak=False)
+
+def run(name, late):
+    "Return the due time of a run that the scheduler enqueues late, and the times in its messages."
+    sent.clear()
+    due, job = int(time.time()) - late, jobs.schedule_registry.entries["rota.celery.beat", name].job
+    jobs.schedule_registry.on_run(scheduled_job(job, name, due * 10**6))
+    return due, [[each[key] and datetime.fromisoformat(each[key]).timestamp() for key in ("eta", "expires")] for each in sent]
+
+due, [[_, expires]] = run("often", 40)
+assert expires < due + 30, "a run that later ones have overtaken has expired"
+due, [[_, expires]] = run("hourly", 40)
+assert expires >= due + 45, "the latest run has all its time"
+_, runs = run("fraction", 0)
+assert [expires >= eta + 0.39 for eta, expires in runs] == [True, True], "a run that is sent ahead expires after it is due"
 """
 
 
@@ -96,3 +130,7 @@ def test_check_finds_code_that_takes_the_broker_for_redis(tmp_path, call, status
     found = sorted(" ".join(line.split()[1:3]) for line in done.stdout.splitlines() if line.startswith("differs: shop.py"))
     assert found == ["shop.py:12 passes", "shop.py:12 reads"]
     assert "broker_url is not Rota's yet" in done.stdout
+
+
+def test_a_beat_entry_expires_as_if_each_run_was_sent_on_time(tmp_path):
+    run(tmp_path, environments.python("5.7"), "-c", EXPIRING, STORE=f"sqlite:///{tmp_path}/jobs.db")

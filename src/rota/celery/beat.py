@@ -42,19 +42,19 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
     """Declare the task that sends entries and, with a `queue` for its jobs, the schedules."""
     entries = entries_of(celery)
 
-    def send_runs(name: str, due: datetime | None, late: timedelta) -> None:
+    def send_runs(name: str, due: datetime | None, enqueued_at: datetime, waited: timedelta) -> None:
         if (entry := entries.get(name)) is None:
             raise ConfigError(f"this worker's beat_schedule has no entry {name!r}: give the queue's workers the same schedule")
         when = schedules.maybe_schedule(entry["schedule"], app=celery)
         if due and _has_both_days(when) and due.astimezone(celery.timezone).isoweekday() % 7 not in when.day_of_week:
             return
         for run in _runs(when, due):
-            _send(celery, name, entry, run, late)
+            _send(celery, name, entry, run, waited + _age(when, run or due, enqueued_at))
 
     def send(name: str) -> None:
         job = current_job()
-        late = max(timedelta(0), datetime.now(UTC) - job.enqueued_at) if job.scheduled_at else timedelta(0)
-        while not _send_once(url, job.id, partial(send_runs, name, job.scheduled_at, late)):
+        waited = max(timedelta(0), datetime.now(UTC) - job.enqueued_at) if job.scheduled_at else timedelta(0)
+        while not _send_once(url, job.id, partial(send_runs, name, job.scheduled_at, job.enqueued_at, waited)):
             time.sleep(0.05)
         values_at(url).expire(f"beat:{job.id}", _KEPT_AFTER_JOB)
 
@@ -70,10 +70,9 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
                 if _TASK in each.tasks and each.lease_until > now
             ):
                 celery.set_current()
+                name, due = json.loads(job.args)["name"], to_datetime(scheduled[1])
                 with django_connections.renewed():
-                    _send_once(
-                        url, job.id, partial(send_runs, json.loads(job.args)["name"], to_datetime(scheduled[1]), timedelta(0))
-                    )
+                    _send_once(url, job.id, partial(send_runs, name, due, to_datetime(now), timedelta(0)))
         except Exception as error:  # noqa: BLE001  # the application's code may raise anything
             log.warning("a run of the beat entry %s is left to its job %s: %r", scheduled[0], job.id, error)
 
@@ -129,6 +128,17 @@ def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
     interval, start = when.run_every // _MICROSECOND, (int(due.timestamp()) + 1) * 10**6
     first, end = start + -start % interval, start + max(1, int(when.seconds)) * 10**6
     return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
+
+
+def _age(when: Any, due: datetime | None, enqueued_at: datetime) -> timedelta:
+    """Return how much of a run's `expires` is used when its job is enqueued. It is negative for a run that is sent ahead.
+
+    After a gap, Celery's beat sends one run, with all its time. Rota also sends the earlier runs of a short interval.
+    """
+    if due is None or type(when) is not schedules.schedule:
+        return timedelta(0)
+    late = enqueued_at - due
+    return timedelta(0) if timedelta(0) <= late < when.run_every else late
 
 
 def _send(celery: Any, name: str, entry: Any, at: datetime | None, late: timedelta) -> None:

@@ -45,7 +45,9 @@ def differences(celery: Any) -> Iterator[str]:
 
 def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
     assignments = (node for node in ast.walk(tree) if isinstance(node, ast.Assign))
-    aliases = {ast.unparse(to) for node in assignments if _BROKER_URL.search(ast.unparse(node.value)) for to in node.targets}
+    values = [(ast.unparse(to), ast.unparse(node.value)) for node in assignments for to in node.targets]
+    aliases = {name for name, value in values if _BROKER_URL.search(value)}
+    channel_clients = {name for name, _ in values} - {name for name, value in values if not value.endswith(".client")}
     for node in ast.walk(tree):
         if not isinstance(node, ast.Call):
             continue
@@ -53,7 +55,8 @@ def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
         if _CONNECTS.search(function) and any(_BROKER_URL.search(text) or text in aliases for text in map(ast.unparse, given)):
             yield node.lineno, f"passes the broker's URL to {function}, which fails on a rota+ URL: {_INSTEAD}"
         names_queue = any(isinstance(each, ast.Constant) and each.value in queues for each in given)
-        if function.endswith(".llen") and not function.endswith(".client.llen") and names_queue:
+        client, _, method = function.rpartition(".")
+        if client and method == "llen" and names_queue and not client.endswith(".client") and client not in channel_clients:
             yield node.lineno, "reads a queue's list in Redis, which stays empty: use channel.queue_declare(name).message_count"
 
 
