@@ -197,6 +197,47 @@ def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_does_no_harm_in_si
         assert "the wait 'reply #1' took a message" in warnings(job)[0]
 
 
+def test_a_step_that_ends_while_a_wait_takes_its_message_loses_the_race(app, monkeypatch):
+    take, taking, ended = Waits._take, threading.Event(), threading.Event()
+
+    def slowly(*args):
+        taking.set()
+        ended.wait()
+        take(*args)
+
+    async def work() -> None:
+        await asyncio.to_thread(taking.wait)
+        asyncio.get_running_loop().call_soon(ended.set)
+
+    @app.task(keep_result=True)
+    async def ask() -> str | None:
+        job = current_job()
+        winner, tasks = await race(job.astep("work", work), job.areceive_next("reply", str))
+        await job.asleep("replay", 60)
+        return tasks[winner].result()
+
+    monkeypatch.setattr(Waits, "_take", slowly)
+    job = ask.using(key="ada").post("reply", "yes")
+    drain_through(app, hours=1)
+    assert (job.result(), warnings(job)) == ("yes", [])
+
+
+def test_a_retry_drops_a_message_that_won_a_race_and_does_not_fit(app):
+    @app.task(keep_result=True)
+    async def ask() -> int:
+        job = current_job()
+        winner, tasks = await race(job.areceive_next("reply", int), job.asleep("limit", "1h"))
+        return tasks[winner].result()
+
+    job = ask.enqueue()
+    job.post("reply", "many"), job.post("reply", 7)
+    app.drain()
+    assert "retry the job, which drops this message" in job.refresh().reason
+    job.retry()
+    app.drain()
+    assert job.result() == 7
+
+
 @pytest.mark.parametrize("then", ["awaits", "asks again", "sleeps", "returns"])
 def test_a_loser_that_is_not_cancelled_takes_no_message_in_silence(app, monkeypatch, then):
     monkeypatch.setattr(order, "_HOLD", 0.05 if then == "sleeps" else 30)

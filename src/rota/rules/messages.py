@@ -40,8 +40,11 @@ def check_message_name(name: str) -> str:
 
 def check_any_names(names: Sequence[str]) -> list[str]:
     """Return the names that `wait_any` was given, in an order that does not depend on the caller's."""
-    if not names:
-        raise ConfigError('wait_any needs the names of signals or messages, as in wait_any("item", "checkout")')
+    if not names or not all(isinstance(name, str) for name in names):
+        raise ConfigError(
+            'wait_any needs the names of signals or messages, each as its own argument: write wait_any("item", "checkout", '
+            "timeout=…) or wait_any(*names)"
+        )
     return sorted({check_name("signal", name) for name in names})
 
 

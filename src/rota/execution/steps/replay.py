@@ -170,6 +170,14 @@ class Replay:
             call.event, call.is_placed = call.event or call.ended, True
             return self._journal.mark(call.step, Mark(call.tries, error, call.waits, before))
 
+    def take_next_turn(self, call: Call) -> bool:
+        """Record that a wait ends next, before it has its outcome. Return false if another outcome has got that turn."""
+        with self._run.lock:
+            if self._order(call.scope).head() is not None:
+                return False
+            self.ended(call)
+            return True
+
     async def turn(self, call: Call) -> None:
         """Wait until a call may return its outcome."""
         if call.event is not None:

@@ -111,6 +111,8 @@ class Call:
     """How many earlier calls of that wait the task has cancelled in this run."""
     may_settle: bool = True
     """Whether the wait may store its outcome. In a race, only the winner does."""
+    has_message: bool = False
+    """Whether the wait has found an unread message that fits its type, and so returns that once it has won."""
     suspends: bool = False
     """Whether the wait suspends the job although a branch is busy outside steps."""
     is_forsaken: Callable[[], bool] = bool

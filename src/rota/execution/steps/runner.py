@@ -523,11 +523,12 @@ class Steps:
                 self.errors.raised(call, failure, _with_outcomes(failed_try(failure), call))
                 await replay.turn(call)
                 raise
-            if call.event is not None:
+            if call.event is not None and not call.is_placed:
                 await saved_turn(call)
             elif replay.is_concurrent and (races or stored not in self._journal.replay_state.unordered):
-                await self._branches.win(call)
-                replay.ended(call)
+                if not call.is_placed:
+                    await self._branches.win(call)
+                    replay.ended(call)
                 await run.io(call, self._journal.flush)
                 await replay.turn(call)
                 self._losers.warn_if_forsaken(call)
@@ -551,6 +552,9 @@ class Steps:
             if suspend is None:
                 self._branches.note_arrival(call.arrival)
                 await self._branches.win(call)
+                # A step that ended while the message is being taken would win the race, and the task would never get that.
+                while call.has_message and not self._replay.take_next_turn(call):
+                    await self._branches.win(call)
                 call.may_settle = True
             else:
                 self._replay.keep_order(call, stored)

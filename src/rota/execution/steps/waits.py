@@ -91,6 +91,7 @@ class Waits:
                 self._check_chosen_kind(call, message)
             deadline = self.begin(call, stored, deadline, is_message=message is not None)
             if unread is not None and message is not None:
+                call.has_message = not call.may_settle and _fits(decode, unread)
                 self._settle(call, arrival=unread.arrival)
                 self._take(message, stored)
                 signal = read_signal(store, run.job.id, stored)
@@ -308,6 +309,14 @@ class Waits:
             raise Suspend(SECOND, f"an open transaction has sent the signal {call.step!r}", listens=True) from None
         if not held:
             self._run.lose()
+
+
+def _fits(decode: Callable[[str], Any], message: Link) -> bool:
+    try:
+        decode(message.result or "null")
+    except ArgumentsError:
+        return False
+    return True
 
 
 def _earliest(links: Iterable[Link]) -> Link | None:
