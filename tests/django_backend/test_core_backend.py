@@ -24,7 +24,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     project = Project(tmp_path, database_of(shared_url), databases={"other": sqlite(tmp_path, "other.db")}, **MAIL)
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
-    own += ["stored_schedules", "signals_follow_the_transaction"]
+    own += ["stored_schedules", "signals_follow_the_transaction", "posts_to_a_key"]
     own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit"]
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
@@ -47,6 +47,7 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
         "steps_follow_the_transaction",
         "stored_schedules",
         "signals_follow_the_transaction",
+        "posts_to_a_key",
     )
     assert "Rota's tables" not in output
 

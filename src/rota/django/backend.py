@@ -21,7 +21,9 @@ from rota.django.results import new_result, stored_result
 from rota.django.task import RotaTask, unvalidated_copy
 from rota.django.transactions import find_job, open_transaction
 from rota.errors import ConfigError
+from rota.rules.messages import call_of
 from rota.rules.schedules import Timing, timing_of
+from rota.tasks.job import Job
 
 
 class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
@@ -66,18 +68,35 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         """Store a job and return its result. If the task's unique key is taken, return the result of the existing job."""
         self.validate_task(task)
         plain_args, plain_kwargs = json_value([args, kwargs])
-        job = (
-            self._state.executor(task.module_path)
-            .rota_task.using(
-                queue=task.queue_name,
-                priority=int(task.priority),
-                connection=open_transaction(self._state.config),
-                **_due(task.run_after),
-                **getattr(task, "job_options", {}),
-            )
-            .enqueue(*plain_args, **plain_kwargs)
+        return self._result(task, self._bound(task).enqueue(*plain_args, **plain_kwargs), plain_args, plain_kwargs)
+
+    def post(
+        self,
+        task: Any,
+        message: tuple[str, object, str | None],
+        args: Sequence[Any],
+        kwargs: Mapping[str, Any] | None,
+        id_until: float | timedelta | str,
+    ) -> Any:
+        """Post a name, value and id to the task's key; see `RotaTask.post`."""
+        self.validate_task(task)
+        plain_args, plain_kwargs = json_value(list(call_of(args, kwargs)))
+        job = self._bound(task).post(*message, args=plain_args, kwargs=plain_kwargs, id_until=id_until)
+        return None if job is None else self._result(task, job, plain_args, plain_kwargs)
+
+    def _bound(self, task: Any) -> Any:
+        """Return the Rota task with this task's options, in the caller's transaction."""
+        return self._state.executor(task.module_path).rota_task.using(
+            queue=task.queue_name,
+            priority=int(task.priority),
+            connection=open_transaction(self._state.config),
+            **_due(task.run_after),
+            **getattr(task, "job_options", {}),
         )
-        result = new_result(task, self.alias, job.id, plain_args, plain_kwargs)
+
+    def _result(self, task: Any, job: Job[Any], args: Any, kwargs: Any) -> Any:
+        """Return the result of a job, and send `task_enqueued` if the job is new."""
+        result = new_result(task, self.alias, job.id, args, kwargs)
         if job.existed:
             found = find_job(self.app, self._state.config, job.id)
             return result if found is None else stored_result(task, self.alias, *found)

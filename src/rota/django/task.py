@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from typing import Any, Literal, Self
@@ -16,6 +16,7 @@ from rota.django.framework import Task
 from rota.errors import NotSupported
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
+from rota.rules.messages import ID_UNTIL
 from rota.rules.options import Options, Parents, apply
 from rota.tasks.task import CALL_OPTIONS
 
@@ -71,6 +72,38 @@ class RotaTask(Task):  # type: ignore[misc]
         apply(Options(), job_options)  # validate now, not at enqueue time
         changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
+
+    def post(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Any:
+        """Add a message for the job with the `key` from `using`, and enqueue that job if there is none; see `BoundTask.post`.
+
+        It joins the open transaction, if there is one. Returns the job's `TaskResult`, or `None` for a repeated `id`.
+        """
+        backend = self.get_backend()
+        if not hasattr(backend, "post"):
+            raise NotSupported(f"the backend {self.backend!r} has no messages: use rota.django.RotaBackend")
+        return backend.post(self, (name, value, id), args, kwargs, id_until)
+
+    async def apost(
+        self,
+        name: str,
+        value: object = None,
+        id: str | None = None,
+        *,
+        args: Sequence[Any] = (),
+        kwargs: Mapping[str, Any] | None = None,
+        id_until: float | timedelta | str = ID_UNTIL,
+    ) -> Any:
+        """Async version of `post`."""
+        return await sync_to_async(self.post)(name, value, id, args=args, kwargs=kwargs, id_until=id_until)
 
     def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
         """Store a schedule for this task, in the open transaction if there is one; see `Task.save_schedule`.

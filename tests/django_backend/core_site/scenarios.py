@@ -481,6 +481,22 @@ def stored_schedules():
     assert (app.schedules()[0].cron, app.delete_schedule(tasks.echo), app.schedules()) == ("@every 1h", True, [])
 
 
+def posts_to_a_key():
+    greet = tasks.greet.using(key="ada", queue_name="mail")
+    with suppress(ZeroDivisionError), transaction.atomic():
+        greet.post("line", "lost", "1", args=["Ada"])
+        raise ZeroDivisionError
+    with transaction.atomic():
+        first = greet.post("line", "hello", "1", args=["Ada"])
+    assert greet.post("line", "again", "1", args=["Ada"]) is None
+    second = asyncio.run(greet.apost("line", "bye", kwargs={"user": "Bo"}))
+    assert (second.id, second.args) == (first.id, ["Ada"])
+    assert drained(first).return_value == ["Ada", "hello"]
+    assert [job.result() for job in app.jobs(queue="mail")] == [["Bo", "bye"], ["Ada", "hello"]]
+    assert "using(key=" in raises(ValueError, tasks.greet.post, "line", args=["Ada"])
+    assert "args=(user,)" in raises(ValueError, greet.post, "line", args="Ada")
+
+
 def signals_follow_the_transaction():
     job = app.task(name="ask", keep_result=True)(lambda: current_job().receive("answer")).enqueue()
     app.drain()

@@ -26,6 +26,11 @@ def type_of(value: UUID):
 
 
 @task
+def greet(user):
+    return [user, current_job().receive_next("line")]
+
+
+@task
 def count_orders():
     return Order.objects.count()
 
