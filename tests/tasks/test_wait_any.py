@@ -184,6 +184,7 @@ def test_many_long_names_fit(app):
     [
         (lambda: current_job().wait_any(), "needs the names"),
         (lambda: current_job().wait_any(["a", "b"]), "['a', 'b']"),
+        (lambda: current_job().wait_any("a", "b", 30), "timeout="),
         (lambda: current_job().step("outer", current_job().wait_any, "a"), "call it outside steps"),
         (lambda: [current_job().wait_any("a") for _ in range(9)], "it takes nothing"),
     ],

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 from zlib import crc32
 
+from rota.codec.values import brief
 from rota.errors import ConfigError, JobNotFound, MoveRefused
 from rota.model import NewJob, State
 from rota.rules.options import check_name
@@ -40,11 +41,10 @@ def check_message_name(name: str) -> str:
 
 def check_any_names(names: Sequence[str]) -> list[str]:
     """Return the names that `wait_any` was given, in an order that does not depend on the caller's."""
-    if not names or not all(isinstance(name, str) for name in names):
-        raise ConfigError(
-            'wait_any needs the names of signals or messages, each as its own argument: write wait_any("item", "checkout", '
-            "timeout=…) or wait_any(*names)"
-        )
+    if not names:
+        raise ConfigError('wait_any needs the names of signals or messages, as in wait_any("item", "checkout")')
+    if wrong := [name for name in names if not isinstance(name, str)]:
+        raise ConfigError(f"wait_any got {brief(wrong[0])} as a name: write wait_any(*names) for a list, and timeout=…")
     return sorted({check_name("signal", name) for name in names})
 
 
