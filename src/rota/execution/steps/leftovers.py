@@ -45,7 +45,7 @@ def log_unread(run: Run) -> None:
     store, job = cast(ExtendedStore, run.client.link_store()), run.job
     with suppress(RotaError):  # an outage must not repeat a task that has returned
         unread = store.unread_messages(job.id, MAX_COUNTED)
-        names = {envelope_name(link.name) for link in unread} if job.key is not None else set()
+        names = {envelope_name(link.name) for link in unread}
         keyed = {(name, each.n) for name in names for each in store.links(job.id, MAX_COUNTED, name)}
         if inboxes := [link.name for link in unread if (envelope_name(link.name), link.n) not in keyed]:
             advice = "To let the next job read such messages, post them with task.using(key=…).post(…)"

@@ -112,6 +112,18 @@ class Envelopes:
         settle(store)
         assert [unread(store, each.id) for each in claim(store, worker)] == [["1"]]
 
+    @pytest.mark.parametrize("ending", ["succeeded", "failed"])
+    def test_a_job_that_gave_up_its_key_when_it_started_hands_over_or_reports_too(
+        self, store: Store, ending: str, caplog: pytest.LogCaptureFixture
+    ) -> None:
+        store, worker = having(store, "post_to_key"), join(store)
+        [holder] = store.insert([new(key="ada", key_waiting=True)], NOW)
+        assert send(store, 1).job == holder.id
+        finish(store, worker, claim(store, worker)[0], Succeeded() if ending == "succeeded" else Failed(BROKEN))
+        settle(store)
+        moved = [unread(store, each.id) for each in claim(store, worker)]
+        assert (moved, len(warnings(caplog))) == (([["1"]], 0) if ending == "succeeded" else ([], 1))
+
     def test_a_task_that_never_reads_runs_once_for_each_message(self, store: Store, caplog: pytest.LogCaptureFixture) -> None:
         store, worker, left = having(store, "post_to_key"), join(store), []
         for value in (1, 2, 3):

@@ -10,7 +10,7 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
     begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
     select state, reason, result into ended from ROTA_HISTORY where id = old.id;
-    if old.key is not null then
+    if old.key is not null or old.key_waiting then
         update ROTA_LINKS
         set stage = 'abandoned',
             outcome = coalesce(

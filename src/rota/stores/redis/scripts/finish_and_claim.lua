@@ -102,7 +102,7 @@ end
 local function finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
   local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not (job[HALT] and outcome == 'failed')
-  if job[LINKED] and job[KEY] and (is_dropped and not job[CANCELLING] or not is_dropped and outcome == 'succeeded') then
+  if Unread.is_possible(job) and (is_dropped and not job[CANCELLING] or not is_dropped and outcome == 'succeeded') then
     take_back(id)
   end
   if is_dropped then

@@ -11,7 +11,8 @@ create trigger rota_job_ended after delete on rota_jobs when old.awaited or old.
             (select state from rota_history where id = old.id),
             case when old.worker is not null and not old.cancelling then 'succeeded' else 'cancelled' end
         )
-    where old.key is not null and job = old.id and name like '%' || char(31) || 'envelope' || char(31) || '0';
+    where (old.key is not null or old.key_waiting) and job = old.id
+      and name like '%' || char(31) || 'envelope' || char(31) || '0';
     update rota_links
     set stage = 'ended',
         (outcome, reason, result) = (

@@ -210,7 +210,7 @@ local function delete_job(id, job, outcome, result, reason)
   elseif FINAL[job[STATE]] then
     Links.keep_outcome(id, job[TASK], job[STATE], job[RESULT], job[REASON])
   end
-  if job[LINKED] and job[KEY] then Unread.report(id, job, true) end
+  if Unread.is_possible(job) then Unread.report(id, job, true) end
   if job[LINKED] then Links.delete_all(id) end
   drop_key(id, job)
   remove(ALL, id)
@@ -251,7 +251,7 @@ local function finish_job(id, job, state, reason, took)
   unindex_job(id, job)
   release_key(job)
   Links.end_workflow(id, job, state, job[RESULT], reason)
-  if job[LINKED] and job[KEY] then Unread.report(id, job, false) end
+  if Unread.is_possible(job) then Unread.report(id, job, false) end
   set_text(id, job, REASON, reason)
   job[STATE], job[FINISHED], job[TOOK] = state, now, took
   job[CANCELLING], job[LOOKS], job[PARTITION], job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil, nil, nil, nil

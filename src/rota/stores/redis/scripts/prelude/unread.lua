@@ -8,6 +8,9 @@ local ENVELOPE = '\31envelope\0310'
 -- The messages that `promote` has to report, each as the fields of `rota.stores.shared.unread.Undelivered`.
 local UNDELIVERED = base .. ':undelivered'
 
+-- Whether a job can have envelopes. A KEY_WAITING key is gone after the first claim.
+function Unread.is_possible(job) return job[LINKED] and (job[KEY] or job[KEY_WAITING]) end
+
 function Unread.envelopes_name(inbox) return inbox:sub(1, -#INBOX - 1) .. ENVELOPE end
 
 -- Decode a `rota.model.jobs.Envelope`. It also gets its `text`, and the `id` of its job as that is stored.
