@@ -7,6 +7,7 @@ from contextlib import suppress
 import pytest
 
 from rota import ConfigError, Rota, WaitTimeout, current_job
+from rota.stores.sql import envelopes, settle
 from rota.testing import Clock, drain_through
 from support.patience import PATIENCE
 
@@ -206,3 +207,25 @@ def test_the_items_after_a_checkout_go_into_a_new_cart(store_url, eager):
         if not eager:
             drain_through(app, minutes=5)
         assert carts == ([["a"], [], ["b"], ["c"], [], ["d"]] if eager else [["a"], ["b", "c"], ["d"]])
+
+
+@pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
+def test_a_post_that_sees_its_job_end_loses_none_of_the_unread_messages(app, monkeypatch):
+    holder, read = envelopes._holder, []
+    session = app.task(name="session")(lambda: read.append(current_job().receive_next("event"))).using(key="ada")
+
+    def holder_that_ends(envelope):
+        found = yield from holder(envelope)
+        worker = threading.Thread(target=app.run_one)
+        worker.start()
+        worker.join(PATIENCE)
+        return found
+
+    session.post("event", 1, "a"), session.post("event", 2, "b")
+    with monkeypatch.context() as patch:
+        patch.setattr(envelopes, "_holder", holder_that_ends)
+        patch.setattr(settle, "hand_over", lambda *_: 0)  # the post is quicker than the worker
+        session.post("event", 3, "c")
+    assert read == [1]
+    app.drain()
+    assert read == [1, 2, 3]

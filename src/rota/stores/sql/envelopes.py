@@ -70,6 +70,8 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
     holder = yield from _holder(envelope)
     earlier = [each for each in _abandoned((yield "abandoned_envelopes", _ALL)) if each.key == (new.task, new.key)]
+    if any(each.moves for each in earlier):  # the holder may have had them and just ended, and would refuse them as duplicates
+        holder = None
     holder = yield from _move_steps(earlier, holder, now, may_lock)
     delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
     if id_key is not None and delivery.posted is Posted.ADDED:
