@@ -256,3 +256,33 @@ def test_an_owners_items_share_a_call_with_nobody_elses(app, own, calls):
     app.drain()
     shown = [{job["reason"] for job in client.get("/v1/jobs?task=quote").json()["jobs"]} for client in clients.values()]
     assert shown == [{str(calls[0])}, {str(calls[-1])}]
+
+
+@pytest.mark.parametrize("path", ["/v1/queues", "/v1/health"])
+def test_a_grant_for_all_tasks_still_needs_monitor(app, path):
+    actions = [each for each in ACTIONS if each != "monitor"]
+    assert Caller(app, tasks=None, actions=actions).client.get(path).status_code == 403
+
+
+def test_an_owner_finds_its_job_by_a_shared_key(app, quote):
+    acme = owner(app, "acme", shared=["key"])
+    id = acme.post(key="a").json()["id"]
+    assert [job["id"] for job in acme.client.get("/v1/jobs?key=a").json()["jobs"]] == [id]
+
+
+def test_list_without_read_shows_whole_jobs(app, quote):
+    quote.enqueue("ada")
+    app.drain()
+    [job] = Caller(app, actions=["list"]).client.get("/v1/jobs?task=quote").json()["jobs"]
+    assert job["result"] == "price for ada"
+
+
+def test_a_scoped_key_of_200_characters_is_not_hashed(app, quote):
+    key = "k" * (200 - len("rota.user:partner:"))
+    assert Caller(app).post(key=key).json()["key"] == key
+
+
+def test_one_task_name_is_not_a_list_of_tasks():
+    """As a string, `tasks="quote_all"` would also grant the task `quote`."""
+    with pytest.raises(ConfigError, match="list of task names"):
+        Grant("acme", tasks="quote_all")

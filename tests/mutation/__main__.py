@@ -24,6 +24,7 @@ ROOT = Path(__file__).parents[2]
 WORKER_TESTS = ("simulation", "worker", "execution", "tasks")
 NEARBY_TESTS = {
     "admin": ("admin", "dashboard", "cli", "http_api"),
+    "http": ("http_api",),
     "stores": ("stores",),
     "rules": ("rules", "admin", "stores/test_contract.py", *WORKER_TESTS),
     "execution": WORKER_TESTS,
