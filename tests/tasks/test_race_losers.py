@@ -297,3 +297,29 @@ def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
     monkeypatch.setattr(Replay, "timeout", 0.1)
     drain_through(app, minutes=2)
     assert job.refresh().status == "succeeded", job.reason
+
+
+@pytest.mark.parametrize("branch", ["is awaited later", "handles its message"])
+def test_a_background_wait_whose_message_is_used_gets_no_warning(app, monkeypatch, branch):
+    monkeypatch.setattr(order, "_HOLD", 0.01)
+
+    @app.task(keep_result=True)
+    async def ask() -> str:
+        job, got = current_job(), []
+
+        async def listen() -> None:
+            got.append(await job.areceive_next("reply"))
+
+        if branch == "is awaited later":
+            reply = asyncio.create_task(job.areceive_next("reply"))
+            await job.asleep("rest", "1h")
+            return await reply
+        await race(listen(), job.asleep("nudge", "1min"), cancel=False)
+        await job.asleep("rest", "1h")
+        return got[0]
+
+    job = ask.enqueue()
+    drain_through(app, minutes=2)
+    job.post("reply", "yes")
+    drain_through(app, hours=2)
+    assert (job.result(), warnings(job)) == ("yes", [])

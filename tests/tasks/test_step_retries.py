@@ -11,7 +11,7 @@ import pytest
 from rota import Abandon, ConfigError, Retry, Rota, Snooze, current_job
 from rota.testing import Clock, drain_through, fake_job, rehearse
 from support.patience import PATIENCE
-from support.workers import working
+from support.workers import eventually, working
 
 isolated_app = Rota()
 
@@ -89,7 +89,7 @@ def test_an_uncaught_last_error_fails_the_job_and_a_manual_retry_counts_afresh(a
     task = app.task(lambda: current_job().using(max_attempts=3, retry=5).step("ship", service.call), name="flow")
     job = task.enqueue()
     drain_through(app, days=1)
-    assert (job.refresh().status, service.calls) == ("failed", 3)
+    assert (job.refresh().status, job.attempt, service.calls) == ("failed", 1, 3)
     assert "down 3 (the step 'ship' gave up after attempt 3)" in job.reason
     job.retry()
     drain_through(app, days=1)
@@ -290,3 +290,25 @@ def test_a_signal_can_win_against_a_step_that_waits_for_its_retry(app):
     drain_through(app, days=2)
     assert (job.result(), service.calls) == ("stopped", 2)
     assert "warning" not in {step.kind for step in job.steps()}
+
+
+def test_a_retry_with_a_limit_is_no_attempt_of_the_step(app):
+    service = Service(Retry(1, limit=True))
+
+    @app.task(keep_result=True, rate="100/s")
+    def deliver() -> str:
+        return current_job().using(max_attempts=1).step("ship", service.call)
+
+    job = deliver.enqueue()
+    drain_through(app, hours=1)
+    assert (job.result(), service.calls) == ("shipped", 2)
+
+
+def test_the_last_timeout_of_a_sync_step_fails_the_job_at_once(app):
+    def ship() -> None:
+        eventually(lambda: "attempt" in [step.kind for step in job.steps()])
+
+    job = app.task(name="deliver")(lambda: current_job().using(max_attempts=1, timeout=0.01).step("ship", ship)).enqueue()
+    drain_through(app, hours=1)
+    assert (job.refresh().status, job.attempt) == ("failed", 1)
+    assert "the step 'ship' gave up after attempt 1" in job.reason
