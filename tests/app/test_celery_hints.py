@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 from click.testing import CliRunner
 
-from rota import ConfigError, Rota
+from rota import Blueprint, ConfigError, Cron, Every, Rota
 from rota.cli.group import rota
 
 
@@ -111,3 +111,21 @@ def test_command_line(line: str, spelling: str) -> None:
 def test_a_flag_of_the_worker_is_not_suggested_for_another_command() -> None:
     result = CliRunner().invoke(rota, ["jobs", "-l", "5"])
     assert (result.exit_code, "Celery" in result.output) == (2, False)
+
+
+def test_other_libraries_keywords_and_misspelt_ones_name_the_right_one():
+    with Rota("memory://") as app:
+        task = app.task(name="add")(lambda number: number)
+        for call, hint in [
+            (lambda: task.enqueue(1, delay=5), r"task\.using\(delay=…\)"),
+            (lambda: task.enqueue(1, connection=object()), r"task\.using\(connection=…\)"),
+            (lambda: task.using(priorty=1), "Did you mean 'priority'"),
+            (lambda: app.task(retries=3), "max_attempts="),
+            (lambda: app.task(timout=3), "Did you mean 'timeout'"),
+            (lambda: app.task(cron="@daily"), r"task\.schedule"),
+            (lambda: Cron("@daily", timezone="UTC"), "use zone="),
+            (lambda: Every("1d", tz="UTC"), "use zone="),
+            (lambda: Blueprint(queue="mail"), "defaults="),
+        ]:
+            with pytest.raises(TypeError, match=hint):
+                call()

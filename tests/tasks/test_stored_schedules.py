@@ -394,3 +394,10 @@ def test_schedules_go_on_after_the_clock_was_far_ahead(store_url, monkeypatch, h
             if not hours:
                 app.pause_schedule(poll, "feed-1")
         assert sorted(runs) == [(90, 0), (90, 2), (90, 3)]
+
+
+def test_the_log_gives_the_next_run_in_the_schedules_zone(clocked, caplog):
+    recorder(clocked)[0].schedule(Cron("0 3 * * *", zone="Europe/Berlin"))
+    with caplog.at_level(logging.INFO, "rota"):
+        clocked.drain()
+    assert "its next run is at 2030-01-01 03:00:00+01:00" in caplog.text

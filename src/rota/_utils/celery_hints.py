@@ -1,4 +1,4 @@
-"""Error messages that name Rota's spelling of a Celery name. None of these names is an alias."""
+"""Error messages that name Rota's spelling of a name from Celery or another library. None of these names is an alias."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, Literal, NoReturn, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
-Place = Literal["task", "job", "using", "declaration", "app", "command", "worker"]
+Place = Literal["task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint"]
 
 _SIGNATURE = "enqueue the job itself, and chain jobs with"
 _HINTS: dict[Place, dict[str, str]] = {
@@ -51,16 +51,28 @@ _HINTS: dict[Place, dict[str, str]] = {
         "--loglevel": "use `rota worker --log-level`",
     },
 }
+_ATTEMPTS = "use max_attempts=, which includes the first run (3 retries are max_attempts=4)"
+_OTHERS: dict[Place, dict[str, str]] = {
+    "using": {"retries": _ATTEMPTS, "max_retries": _ATTEMPTS},
+    "declaration": {
+        "retries": _ATTEMPTS,
+        "retry_delay": "use retry=, as in retry='10s'",
+        **dict.fromkeys(("cron", "schedule", "every"), "declare the task, and then call task.schedule('0 3 * * *')"),
+    },
+    "schedule": dict.fromkeys(("timezone", "tz", "tzinfo"), "use zone=, as in zone='Europe/Berlin'"),
+    "blueprint": dict.fromkeys(("queue", "priority", "timeout", "max_attempts"), "put it in defaults={…}"),
+}
+"""Keywords that other libraries have."""
 
 
 def celery_hint(place: Place, names: Iterable[str]) -> str:
     """Return a sentence for each name that is Celery's, to append to an error message, or an empty string."""
-    hints = _HINTS[place]
+    hints = _HINTS.get(place, {})
     return " ".join(f"{name!r} is from Celery: {hints[name]}." for name in names if name in hints)
 
 
 def hint_keywords(place: Place) -> Callable[[F], F]:
-    """Decorate a function so that its `TypeError` for one of Celery's keywords names the replacement."""
+    """Decorate a function so that its `TypeError` for a misspelt keyword, or another library's, names the right one."""
 
     def decorate(function: F) -> F:
         @wraps(function)
@@ -68,13 +80,26 @@ def hint_keywords(place: Place) -> Callable[[F], F]:
             try:
                 return function(*args, **kwargs)
             except TypeError as error:
-                if hint := celery_hint(place, kwargs):
+                if hint := celery_hint(place, kwargs) or _other_hint(place, function, kwargs, error):
                     raise TypeError(f"{error}. {hint}") from None
                 raise
 
         return cast(F, hinted)
 
     return decorate
+
+
+def _other_hint(place: Place, function: Callable[..., Any], names: Iterable[str], error: TypeError) -> str:
+    from difflib import get_close_matches
+    from inspect import signature
+
+    known, hints = signature(function).parameters, _OTHERS.get(place, {})
+    for name in (name for name in names if name not in known):
+        if name in hints:
+            return f"For {name!r}, {hints[name]}."
+        if "Did you mean" not in str(error) and (close := get_close_matches(name, known, 1, 0.75)):  # Python 3.13 adds it
+            return f"Did you mean {close[0]!r}?"
+    return ""
 
 
 def hint_attributes(place: Place) -> Callable[[C], C]:

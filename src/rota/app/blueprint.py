@@ -9,6 +9,7 @@ from weakref import WeakKeyDictionary
 
 from msgspec.structs import replace
 
+from rota._utils.celery_hints import hint_keywords
 from rota.app.app import Rota, checked_defaults, new_task
 from rota.app.includes import Includable, including_apps
 from rota.errors import ConfigError
@@ -42,6 +43,7 @@ class Blueprint(Includable):
     >>> app.close()
     """
 
+    @hint_keywords("blueprint")
     def __init__(self, *, defaults: TaskDefaults | None = None) -> None:
         self._collector = collector = _Collector(self, defaults)
         self.task = collector.task

@@ -10,6 +10,7 @@ from functools import lru_cache
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.spellings import warn_of_zone
@@ -46,6 +47,7 @@ class Cron:
     2030-04-01 02:30:00+02:00
     """
 
+    @hint_keywords("schedule")
     def __init__(
         self,
         expression: str,

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta, tzinfo
 from itertools import count as count_from
 from itertools import islice
 
+from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import LONGEST, SECOND, Micros, to_datetime, to_duration, to_timestamp
 from rota._utils.spellings import warn_of_zone
 from rota.codec.values import brief
@@ -39,6 +40,7 @@ class Every:
 
     zone = "UTC"
 
+    @hint_keywords("schedule")
     def __init__(
         self,
         interval: float | timedelta | str,

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from contextlib import suppress
+from datetime import datetime
 from typing import Any
 
 from msgspec import Struct, field
@@ -18,6 +20,7 @@ from rota.rules.cron import Cron
 from rota.rules.cron_syntax import oversized_step
 from rota.rules.schedules import Advance, Timing, advance, differs, timing_of, with_run
 from rota.rules.settings import MAX_PAYLOAD
+from rota.rules.times import load_zone
 from rota.stores.base import Store
 from rota.stores.base.extended import Locked
 from rota.stores.fallback import check_options
@@ -134,10 +137,19 @@ def warn_of_oversized_step(task: str, timing: Timing) -> None:
 def _log_change(before: ScheduleRow | None, after: ScheduleRow) -> None:
     label = f"schedule {after.name} of {after.task}"
     if before is None or (before.cron, before.zone) != (after.cron, after.zone):
-        upcoming = "it has no further run" if after.ended else f"its next run is at {to_datetime(after.next_at)}"
+        upcoming = "it has no further run" if after.ended else f"its next run is at {local_time(after, after.next_at)}"
         log.info("%s is %r in %s from now on; %s", label, after.cron, after.zone, upcoming)
     elif after.missed > before.missed:
-        log.warning("%s missed %d of its runs since %s", label, after.missed - before.missed, to_datetime(before.next_at))
+        log.warning(
+            "%s missed %d of its runs since %s", label, after.missed - before.missed, local_time(before, before.next_at)
+        )
+
+
+def local_time(row: ScheduleRow, at: Micros) -> datetime:
+    """Return a time in the schedule's zone, in which its owner wrote the expression."""
+    with suppress(ConfigError, OverflowError):
+        return to_datetime(at).astimezone(load_zone(row.zone))
+    return to_datetime(at)
 
 
 def scheduled_job(template: NewJob, name: str, run_at: Micros) -> NewJob:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.clock import SECOND, Micros
 from rota.codec import kind_and_message
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule, TaskRow
@@ -23,7 +23,7 @@ from rota.stores.base.extended import Locked
 from rota.stores.shared.chunks import MAX_CHARACTERS
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.hooks import Hooks
-from rota.tasks.schedules import scheduled_job
+from rota.tasks.schedules import local_time, scheduled_job
 
 if TYPE_CHECKING:
     from rota.tasks.task import Task
@@ -186,7 +186,7 @@ class StoredSchedules:
             before, after = run.before.state, run.after
             label = f"schedule {after.name} of {after.task}"
             if run.before.key in advanced and (missed := after.missed - before.missed):
-                log.warning("%s missed %d of its runs since %s", label, missed, to_datetime(before.next_at))
+                log.warning("%s missed %d of its runs since %s", label, missed, local_time(before, before.next_at))
             if (inserted := advanced.get(run.before.key)) is not None and inserted.existed:
                 log.info("%s enqueues no job: job %s has its unique key", label, inserted.id)
         return len(advanced)

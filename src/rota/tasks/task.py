@@ -499,6 +499,9 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         is_item = task.batching is not None
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits, is_item):
             return task._completed(job, args, kwargs)
+        options = inspect.signature(self.using).parameters
+        if name := next((name for name in kwargs if name in options and not task.signature.has_parameter(name)), None):
+            failure.args = (f"{failure}. If {name} is meant as an option of the job, write task.using({name}=…).enqueue(…)",)
         raise failure
 
 
