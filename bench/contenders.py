@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -40,10 +40,12 @@ class Contender:
     """The only measures that it takes part in, if not all."""
     variables: Mapping[str, str] = field(default_factory=dict)
     """Environment variables for its adapter and its workers."""
+    newer_python: bool = False
+    """Whether it runs on Python 3.13, or on this Python if that is newer."""
 
     @property
     def environment(self) -> str:
-        return f"{self.package}-with-django" if self.django else self.package
+        return self.package + ("-with-django" if self.django else "-on-newer-python" if self.newer_python else "")
 
 
 ROTA_UNFINISHED = {
@@ -130,7 +132,7 @@ def celery_worker(pool: str, concurrency: int, prefetch: int = 100) -> tuple[str
     return ("{bin}/celery", "--app", "peer_celery", "worker", *options.split(), *quiet)
 
 
-CONTENDERS = (
+_ON_THIS_PYTHON = (
     rota("postgres"),
     Contender(
         name="pgqueuer",
@@ -282,3 +284,54 @@ CONTENDERS = (
         rounds=2,
     ),
 )
+
+
+def _fast(name: str, store: str, command: str, settings: str, *needs: str, slow: bool = False) -> Contender:
+    worker = tuple(f"{{bin}}/{command}".split())
+    return Contender(name, store, f"peer_{name}", worker, "", settings, name, needs or (name,), slow=slow)
+
+
+def _rota_async(store: str) -> Contender:
+    plain, settings = rota(store), "100 slots, async tasks, --log-level warning"
+    return replace(
+        plain,
+        name="rota async",
+        worker=(*plain.worker, "--concurrency", "100"),
+        settings=settings,
+        variables={"BENCH_LIMIT": "1"},
+    )
+
+
+_FLEXIQ = "8 threads, scheduler_batch_size=100, a poll every millisecond; keeps every job"
+_FASTEST = (
+    *(each for each in _ON_THIS_PYTHON if each.name in ("rota", "pgqueuer", "huey", "celery") and not each.django),
+    *map(_rota_async, ("postgres", "sqlite", "redis")),
+    _fast(
+        *("mayu", "redis", "mayu worker peer_mayu:app --processes 1 --prefetch-multiplier 200 --log-level WARNING"),
+        "one process, --prefetch-multiplier 200, no results; keeps no finished job",
+    ),
+    _fast(
+        *("blitzq", "redis", "blitzq worker peer_blitzq:app --concurrency 500"),
+        "reliable mode, --concurrency 500, async tasks, no results; keeps no finished job",
+    ),
+    _fast(
+        "flexiq",
+        "sqlite",
+        "flexiq worker --app peer_flexiq:queue",
+        f"{_FLEXIQ}; synchronous=normal (its own choice)",
+        "flexiq[postgres]",
+        slow=True,
+    ),
+    _fast("flexiq", "postgres", "flexiq worker --app peer_flexiq:queue", _FLEXIQ, "flexiq[postgres]", slow=True),
+    replace(
+        _fast(
+            "pgqrs",
+            "postgres",
+            "",
+            "one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message",
+            slow=True,
+        ),
+        worker=("{bin}/python", "-c", "import peer_pgqrs; peer_pgqrs.work()"),
+    ),
+)
+CONTENDERS = (*_ON_THIS_PYTHON, *(replace(each, newer_python=True, measures=("fastest",)) for each in _FASTEST))

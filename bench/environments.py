@@ -21,18 +21,18 @@ class Unavailable(Exception):
 def programs(contender: Contender) -> Path:
     """The folder of the contender's programs, its `python` among them. Made if missing. Raises `Unavailable`."""
     _compile()
-    return _make(contender.environment, contender.needs, contender.django)
+    return _make(contender.environment, contender.needs, contender.django or contender.newer_python)
 
 
 @cache
-def _make(name: str, needs: tuple[str, ...], django: bool) -> Path:
+def _make(name: str, needs: tuple[str, ...], newer: bool) -> Path:
     folder = WORK / name
     made = folder / "needs.txt"
     wanted = "\n".join(needs)
     # Rota's own environments also follow its dependencies.
     changed = (ROOT / "pyproject.toml").stat().st_mtime if "--editable" in needs else 0
     if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < changed:
-        python = _python_for_django() if django else sys.executable
+        python = _newer_python() if newer else sys.executable
         subprocess.run([python, "-m", "venv", "--clear", str(folder)], check=True)
         pip = subprocess.run([str(folder / "bin" / "pip"), "install", "--quiet", *needs], capture_output=True, text=True)
         if pip.returncode:
@@ -41,12 +41,12 @@ def _make(name: str, needs: tuple[str, ...], django: bool) -> Path:
     return folder / "bin"
 
 
-def _python_for_django() -> str:
-    """Return an interpreter that can run Django 6. The tests use the same one."""
+def _newer_python() -> str:
+    """Return an interpreter for Django 6 and the fastest peers. The tests use the same one."""
     locate = [sys.executable, "-m", "support.django_environments", "base"]
     found = subprocess.run(locate, cwd=ROOT / "tests", capture_output=True, text=True)
     if found.returncode:
-        raise Unavailable(f"Django 6 needs Python 3.12 or newer: {found.stderr.strip().splitlines()[-1]}")
+        raise Unavailable(f"a newer Python is needed: {found.stderr.strip().splitlines()[-1]}")
     return found.stdout.strip()
 
 

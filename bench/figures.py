@@ -56,7 +56,7 @@ class Results:
         known = {
             name: value
             for name in self.contenders(store)
-            if name != "rota" and (value := self.get(store, figure, name)) is not None
+            if not name.startswith("rota") and (value := self.get(store, figure, name)) is not None
         }
         if not known:
             return None

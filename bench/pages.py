@@ -61,7 +61,8 @@ def save(section: Section, text: str, results: Results, facts: dict[str, str], r
 
 
 def _settings() -> str:
-    libraries = [[f"{c.name} on {TITLES[c.store]}{', for Django' if c.django else ''}", c.settings] for c in CONTENDERS]
+    named = {f"{c.name} on {TITLES[c.store]}{', for Django' if c.django else ''}": c.settings for c in CONTENDERS}
+    libraries = [list(each) for each in named.items()]
     return "## Settings\n\n" + table(["Server or library", "Settings, unless a section states others"], SERVERS + libraries)
 
 
@@ -85,7 +86,8 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
                     row.append(report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    return f"{measured}\n\nOne worker process and empty tasks, on {facts['machine']}. Rota's app also declares a limit."
+    setting = f"One worker process and empty tasks, on {facts['machine']}; the rates on Python 3.13."
+    return f"{measured}\n\n{setting} Rota's app also declares a limit."
 
 
 def _celery_rates(section: Section, results: Results) -> str:

@@ -51,7 +51,8 @@ BYTES = "{:,.0f} bytes"
 THROUGHPUT = Figure("Jobs per second", "throughput")
 ENQUEUE = Figure("One at a time", "enqueue")
 LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
-HEADLINE = {"Jobs per second": THROUGHPUT, "Enqueues per second": ENQUEUE, "Median latency": LATENCY}
+FASTEST = Figure("Jobs per second", "fastest backlog"), Figure("Single enqueues per second", "fastest enqueue")
+HEADLINE = {"Jobs per second": FASTEST[0], "Enqueues per second": FASTEST[1], "Median latency": LATENCY}
 """The columns of the README's table."""
 
 FLEET_EVENTS = {
@@ -76,6 +77,16 @@ READ_PAGES = (
 READS = ("check", "stats", "scrape", *READ_PAGES)
 
 SECTIONS = (
+    Section(
+        "Beside the fastest libraries",
+        "One worker process drains a backlog, timed from the first job's start to the last one's: 50,000 jobs, or 3,000 for\n"
+        "slower libraries. One process enqueues jobs one at a time. All run on Python 3.13, which mayu needs. Rota, flexiq\n"
+        "and pgqrs keep a record of every finished job, PgQueuer a log entry, and the others nothing. Huey also removes a job\n"
+        "before it runs, so a crash loses that job. On SQLite, flexiq does not sync an enqueue to disk, and the others do.\n"
+        "Rota's application also has a task with a concurrency limit.",
+        "fastest",
+        compared=FASTEST,
+    ),
     Section(
         "Throughput",
         "Jobs completed per second by one worker process, from the first job's start to the last recorded completion.\n"

@@ -12,6 +12,7 @@ from bench.measures import (
     django,
     enqueue,
     fair,
+    fastest,
     fleet,
     floor,
     footprint,
@@ -40,6 +41,7 @@ from bench.measures import (
 from bench.session import Measure
 
 MEASURES: tuple[Measure, ...] = (
+    fastest.MEASURE,
     *throughput.MEASURES,
     *enqueue.MEASURES,
     http.MEASURE,
