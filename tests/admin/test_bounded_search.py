@@ -139,14 +139,14 @@ def test_a_bulk_edit_counts_only_the_jobs_that_it_changed(store: Store) -> None:
 
 
 def test_a_failure_group_maps_to_a_search_that_retries_it(store: Store) -> None:
-    first, last = fail(store, "OSError"), fail(store, "OSError", "disk full", now=NOW + SECOND)
+    first, last = fail(store, "OSError", "disk 1 full"), fail(store, "OSError", "disk 2 full", now=NOW + SECOND)
     fail(store, "ValueError")
     fail(store, "OSError", task="b", queue="mail")
     failures = failure_groups(store)
     largest = failures.groups[0]
     assert (len(failures.groups), failures.scanned, failures.complete) == (3, 4, True)
     assert (largest.error_type, largest.jobs, largest.last_at) == ("OSError", 2, NOW + SECOND)
-    assert (largest.sample_id, largest.sample_error) == (last, "disk full")
+    assert (largest.sample_id, largest.sample_error) == (last, "disk 2 full")
     assert [group.task for group in failure_groups(store, queue="mail").groups] == ["b"]
     assert [group.jobs for group in failure_groups(store, since=NOW + 1).groups] == [1]
     assert change_matching(store, Transition.RETRY, largest.search, FINAL, began=NOW, now=NOW).changed == 2

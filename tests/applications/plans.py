@@ -164,6 +164,7 @@ class _Planner:
         rng, number, task = self.random, self.enqueued, self.random.choice(self.names)
         using = self.some(0.2, delay=[5, 40, 200], priority=[1], key=list(KEYS), expires=[15, 100], max_attempts=[1, 2])
         using |= self.some(0.1, queue=["q", "default"], timeout=[800], fair=["x", "y"], connection=["commit", "rollback"])
+        using |= {"metadata": {"customer": "acme"}} if number % 7 == 0 else {}
         if "delay" not in using:
             using |= self.some(0.1, run_at=[5, 40])
         if using.get("key") == "debounce":  # which refuses `after` and `sequence`

@@ -297,6 +297,7 @@ class Promises:
         row = self.rows[current.id].row
         found = {name: getattr(row, name) for name in job.options}
         self.check(found == job.options, "a job has its own options, or else its task's", job, found, job.options)
+        self.check(current.metadata == job.using.get("metadata", {}), "a job has its own metadata", job, current.metadata)
         if "size" not in (spec := self.specs[job.task]):
             # `drain` cannot stop a sync task, and no public name shows the timeout that a worker would apply.
             timeout, wanted = current._attempt.timeout, job.using.get("timeout", spec.get("timeout"))

@@ -326,6 +326,7 @@ class World:
             task,
             {**job.options},
             using.get("timeout"),
+            using.get("metadata"),
             parity(job.value) if promises.is_keyed(task) else None,
         )
 

@@ -134,7 +134,7 @@ def test_actions_on_selected_jobs_and_on_a_failure_group(page: Page, shop: Shop,
     reports(page, "Cancelled 2 jobs")
     assert states(*shop.queued) == ["cancelled", "cancelled", "queued"]
     click(page, "Failures", "link")
-    click(page, "Retry ValueError of charge", "link")
+    page.get_by_role("link", name="Retry ValueError of charge").click()
     click(page, "Retry 2 jobs")
     reports(page, "Retried 2 jobs")
     assert states(*shop.failed) == ["queued", "queued", "failed"]
@@ -230,7 +230,7 @@ def test_refresh_keeps_open_tracebacks_and_can_be_paused(page: Page, shop: Shop,
     click(page, "Live")
     page.clock.install()
     page.reload()
-    expect(page.get_by_role("button", name="Live")).to_have_attribute("aria-pressed", "false")
+    expect(page.get_by_role("button", name="Paused")).to_be_visible()
     requests: list[str] = []
     page.on("request", lambda request: requests.append(request.resource_type))
     page.clock.run_for(10_000)
@@ -312,12 +312,15 @@ def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits
     with served(memory, refresh=3_600) as url:
         page.goto(f"{url}/jobs/{job.id}")
         click(page, "Send the signal approval")
-        expect(page.get_by_role("dialog")).to_contain_text('Expects Approval as {"ok": bool')
+        expect(page.get_by_role("dialog")).to_contain_text("Expects Approval")
+        usable(page)
+        click(page, "Enter JSON instead", "link")
         page.get_by_label("Value as JSON").fill('{"ok": "yes"}')
         click(page, "Send signal")
         expect(page.locator("form").get_by_role("alert")).to_contain_text("value.ok: expected `bool`")
         usable(page)
-        page.get_by_label("Value as JSON").fill('{"ok": true}')
+        page.goto(f"{url}/jobs/signal?id={job.id}")
+        page.get_by_role("combobox", name="ok").select_option("Yes")
         click(page, "Send signal")
         reports(page, "Sent the signal")
         memory.drain()

@@ -35,8 +35,8 @@ def test_an_approval_was_forgotten(page, clock):
         if folder := os.environ.get("SHOTS"):
             page.screenshot(path=f"{folder}/signals.png")
         longest.get_by_role("link", name="Signal the oldest").click()
-        page.get_by_label("Value as JSON").fill("true")
-        click(page, "Send signal")
+        usable(page)
+        click(page, "Yes")
         reports(page, "Sent the signal 'approval'.")
         app.drain()
         assert states(forgotten) == ["succeeded"]

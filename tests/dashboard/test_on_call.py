@@ -60,7 +60,7 @@ def test_a_task_fails_on_every_attempt_after_a_deploy(page: Page, site: Site) ->
     expect(page.locator("details[open] pre")).to_contain_text("raise ConnectionError")
     site.broken.clear()
     click(page, "Failures", "link")
-    click(page, "Retry ConnectionError of receipt", "link")
+    page.get_by_role("link", name="Retry ConnectionError of receipt").click()
     click(page, "Retry 50 jobs")
     reports(page, "Retried 50 jobs.")
     site.work()

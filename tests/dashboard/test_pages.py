@@ -171,7 +171,7 @@ def test_metrics_are_served(client: Client) -> None:
         ("/?period=1y", 400, "1h, 24h"),
         ("/tasks?sort=size", 400, "sort='size'"),
         ("/limits?name=%00", 400, "control characters"),
-        ("/limits?name=exports&key=%00", 400, "key of a partition"),
+        ("/limits?name=exports&key=%00", 400, "pass the key as"),
         ("/jobs/change?action=explode&scope=all", 400, "action='explode'"),
         ("/jobs/change?action=cancel&scope=all&state=failed", 400, "Cannot cancel failed jobs"),
         ("/jobs/change?action=delete&scope=all&began=999999999999999999", 400, "start it from the job list"),

@@ -164,7 +164,7 @@ def test_a_job_in_wait_any_is_listed_under_each_name_and_takes_either_kind(offic
     for page in (f"/jobs/{job.id}", "/jobs?signal=checkout", "/workflows"):
         response = client.get(page)
         assert (job.id in response.text, "checkout" in response.text, "<b>item" in response.text) == (True, True, False)
-    assert "The first signal or message of <b>item, checkout" in text(client.get(f"/jobs/{job.id}"))
+    assert "The first signal or message of these: <b>item" in text(client.get(f"/jobs/{job.id}"))
     assert job.id[-8:] in run(office, "--signal", "checkout")
     assert json.loads(run(office, "explain", job.id, "--json"))["any_of"] == ["<b>item", "checkout"]
     assert "signal or message awaited" in run(office, "show", job.id)

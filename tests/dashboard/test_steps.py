@@ -17,7 +17,7 @@ def orders(memory: Rota) -> Orders:
 def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders) -> None:
     job, client = orders.order.enqueue(), client_of(orders.app)
     orders.app.drain()
-    assert 'Expects Approval as {"ok": bool, "note"?: str}' in text(client.get(f"/jobs/{job.id}"))
+    assert 'Expects Approval as {"ok": bool, "note"?: str}' in text(client.get(f"/jobs/signal?id={job.id}&json=1"))
     form = {"id": job.id, "name": "approval", "value": '"<b>"'}
     refused = post(client, "/jobs/signal", form)
     assert (refused.status_code, job.steps()[-1].pending) == (400, True)
@@ -31,7 +31,7 @@ def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders) -> 
 def test_an_unknown_signal_is_sent_with_a_warning(orders: Orders) -> None:
     job, client = orders.order.enqueue(), client_of(orders.app)
     orders.app.drain()
-    assert "Value as JSON" in text(follow(client, client.get(f"/jobs/{job.id}"), "Send a signal"))
+    assert "Name: approval" in text(follow(client, client.get(f"/jobs/{job.id}"), "Send a signal"))
     assert "did you mean 'approval'?" in text(post(client, "/jobs/signal", {"id": job.id, "name": "aproval"}))
 
 

@@ -11,6 +11,7 @@ from click.testing import CliRunner
 from rota import Rota
 from rota.cli.commands.send import send
 from rota.django.task import RotaTask
+from rota.http import option_schemas
 from rota.http.access import OPTIONS
 from rota.http.enqueue import CallOptions
 from rota.tasks.task import CALL_OPTIONS
@@ -36,6 +37,7 @@ EXAMPLES = {
     "halt": {"halt": True, "sequence": "s"},
     "timeout": {"timeout": 60},
     "fair": {"fair": "acme"},
+    "metadata": {"metadata": {"customer": "acme"}},
 }
 """For each option: a value that is not the default, with the options that it needs."""
 
@@ -49,7 +51,7 @@ def test_djangos_using_has_every_option():
 
 
 def test_the_http_api_has_every_option():
-    assert (missing(CallOptions.__struct_fields__), missing(OPTIONS)) == ([], [])
+    assert (missing(CallOptions.__struct_fields__), missing(OPTIONS), missing(option_schemas.OPTIONS)) == ([], [], [])
 
 
 def test_rota_send_has_every_option():

@@ -10,6 +10,7 @@ from datetime import timedelta
 import pytest
 
 from rota import Rota, StoreUnavailable, WaitTimeout, current_job
+from rota.admin.signal_waits import all_waits, awaits
 from rota.execution.steps import order
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
@@ -127,6 +128,30 @@ def test_a_wait_right_after_a_cancelled_one_has_its_own_deadline(app, kind, firs
     assert [each.verdict for each in rehearse(app)] == ["ok"]
     drain_through(app, days=2)
     assert (round(job.result()), warnings(job)) == (27, [])
+
+
+@pytest.mark.all_stores
+def test_a_cancelled_wait_is_pending_only_while_it_is_called_again(app):
+    @app.task
+    async def ask() -> None:
+        job = current_job()
+        for turn in range(2):
+            await race(job.areceive("reply"), job.asleep(f"nudge {turn}", "1h"))
+            await job.areceive(f"go {turn}")
+
+    def awaited():
+        names = [step.name for step in job.steps() if step.pending]
+        assert names == job.explain().wait.signals == [wait.signal for wait in all_waits(app.store).waits]
+        assert awaits(app.store, job.refresh().row, "reply") == ("reply" in names)
+        return names
+
+    job = ask.enqueue()
+    for turn in range(2):
+        app.drain()
+        assert awaited() == ["reply"]
+        drain_through(app, hours=2)
+        assert (awaited(), job.steps()[0].error) == ([f"go {turn}"], "cancelled")
+        job.signal(f"go {turn}")
 
 
 def test_a_cancelled_gather_goes_on_with_a_new_deadline(app):

@@ -1,16 +1,19 @@
-"""Groups the most recently failed jobs, and those that wait for a retry, by task and exception type, for any store."""
+"""Groups the most recently failed jobs, and those that wait for a retry, by task and error, for any store."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container
+from collections.abc import Container, Iterable, Iterator
+from functools import lru_cache
+from itertools import islice
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.admin.search import Search
-from rota.model import State
-from rota.model.queries import FailedJob
+from rota.admin.search import Search, is_retrying
+from rota.model import JobRow, State
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
+from rota.rules.error_groups import group_id, masked
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 
@@ -18,12 +21,15 @@ MAX_FAILURES = 10_000
 """The most failed jobs that are read."""
 MAX_GROUPS = 200
 
+_BATCH = 500
 _MAX_FAILURES_WITHOUT_SCAN = 500
 """The same on a store without `Feature.SCAN`, where each job costs a read of its attempts."""
+_Key = tuple[str, str, str]
+"""A task, an exception type and a masked message."""
 
 
 class FailureGroup(Struct, frozen=True):
-    """The failed jobs of one task whose last attempt raised one type of exception."""
+    """The jobs of one task that last raised one type of exception, with the same message but for its numbers and ids."""
 
     task: str
     error_type: str
@@ -33,9 +39,13 @@ class FailureGroup(Struct, frozen=True):
     sample_id: str
     sample_error: str
     search: Search
-    """Finds all failed jobs of this task and exception type, including those that failed too long ago to be counted."""
+    """Finds all failed jobs of this group, including those that failed too long ago to be counted."""
     retrying: int = 0
     """How many of `jobs` wait for a retry."""
+    id: str = ""
+    """Selects the group as `Search.error_group` or `--error-group`."""
+    message: str = ""
+    """The jobs' message. If their messages differ, it has `#` for each number and id."""
 
 
 class Failures(Struct, frozen=True):
@@ -51,7 +61,7 @@ class Failures(Struct, frozen=True):
 def failure_groups(
     store: Store, *, queue: str | None = None, task: str | None = None, since: Micros | None = None, retrying: bool = False
 ) -> Failures:
-    """Group the 10,000 most recent failures by task and exception type. With `since`, earlier failures are left out.
+    """Group the 10,000 most recent failures by task, exception type and message. `since` leaves out earlier ones.
 
     With `retrying`, up to 10,000 jobs that wait for a retry are included.
 
@@ -79,21 +89,56 @@ class FailingJobs(Struct, frozen=True):
             [job for job in jobs if job.failed_at >= (since or 0)] for jobs in (self.failed, self.retrying or ())
         )
         read = failed[: self.limit] + waiting[: self.limit]
-        retries = Counter((job.task, job.error_type) for job in waiting[: self.limit] if queue in (None, job.queue))
-        sizes: Counter[tuple[str, str]] = Counter()
-        samples: dict[tuple[str, str], FailedJob] = {}
-        for job in sorted(read, key=lambda job: -job.failed_at):
-            if queue in (None, job.queue) and task in (None, job.task):
-                sizes[job.task, job.error_type] += 1
-                samples.setdefault((job.task, job.error_type), job)
-        kept = set(sorted(sizes, key=lambda name: (name[0] not in declared, -sizes[name]))[:MAX_GROUPS])
-        groups = [self._group(samples[name], jobs, retries[name], queue) for name, jobs in sizes.most_common() if name in kept]
-        return Failures(groups, len(read), complete=len(read) == len(failed) + len(waiting) and len(sizes) <= MAX_GROUPS)
-
-    def _group(self, sample: FailedJob, jobs: int, retrying: int, queue: str | None) -> FailureGroup:
+        retries = {job.id for job in waiting[: self.limit]}
+        chosen = ((job, job.id in retries) for job in read if queue in (None, job.queue) and task in (None, job.task))
         both = self.retrying is not None
-        search = Search(() if both else (State.FAILED,), queue, sample.task, error_type=sample.error_type, failing=both)
-        return FailureGroup(sample.task, sample.error_type, jobs, sample.failed_at, sample.id, sample.error, search, retrying)
+        groups = _grouped(chosen, Search(() if both else (State.FAILED,), queue, failing=both))
+        kept = {group.id for group in sorted(groups, key=lambda group: group.task not in declared)[:MAX_GROUPS]}
+        complete = len(read) == len(failed) + len(waiting) and len(groups) <= MAX_GROUPS
+        return Failures([group for group in groups if group.id in kept], len(read), complete)
+
+
+def groups_among(store: Store, rows: Iterable[JobRow]) -> list[FailureGroup]:
+    """Group those of these jobs that have failed or wait for a retry, the largest group first."""
+
+    def failing() -> Iterator[tuple[FailedJob, bool]]:
+        rest = (row for row in rows if row.state is State.FAILED or (row.attempt and row.reason is not None))
+        while batch := list(islice(rest, _BATCH)):
+            types = extended(store).error_types([row.id for row in batch])
+            for row in batch:
+                if (retries := is_retrying(row, types.get(row.id))) or row.state is State.FAILED:
+                    error = (row.reason or "")[:MAX_ERROR_LENGTH]
+                    yield FailedJob(row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), error), retries
+
+    return _grouped(failing(), Search(failing=True))
+
+
+def _grouped(jobs: Iterable[tuple[FailedJob, bool]], scope: Search) -> list[FailureGroup]:
+    """Each job comes with whether it waits for a retry. Among groups of one size, the latest failure comes first."""
+    sizes: Counter[_Key] = Counter()
+    retries: Counter[_Key] = Counter()
+    samples: dict[_Key, FailedJob] = {}
+    varied: set[_Key] = set()
+    mask = lru_cache(MAX_GROUPS)(masked)
+    for job, is_retried in jobs:
+        key = job.task, job.error_type, mask(job.error)
+        sizes[key] += 1
+        retries[key] += is_retried
+        sample = samples.setdefault(key, job)
+        if job.error != sample.error:
+            varied.add(key)
+        if job.failed_at > sample.failed_at:
+            samples[key] = job
+    groups = []
+    for key, job in sorted(samples.items(), key=lambda each: (-sizes[each[0]], -each[1].failed_at)):
+        id, message = group_id(*key), key[2] if key in varied else job.error
+        search = Search(scope.states, scope.queue, job.task, error_type=job.error_type, failing=scope.failing, error_group=id)
+        groups.append(
+            FailureGroup(
+                job.task, job.error_type, sizes[key], job.failed_at, job.id, job.error, search, retries[key], id, message
+            )
+        )
+    return groups
 
 
 def read_retrying(store: Store) -> list[FailedJob]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Collection, Iterator
+from difflib import get_close_matches
 
 import msgspec
 
@@ -43,3 +45,15 @@ def typed_key(text: str) -> object:
         return value if text.startswith(("[", '"')) or key_text(value) == text else text
     except (ValueError, RecursionError):
         return text
+
+
+def similar_key(key: str, in_use: Collection[str]) -> str | None:
+    """Return the key that an unused one may be a misspelling of. Keys with different numbers are different tenants.
+
+    >>> similar_key('"Acme"', ['"acme"']), similar_key('"shop-41"', ['"shop-42"'])
+    ('"acme"', None)
+    """
+    numbers = re.findall(r"\d+", key)
+    folded = {each.casefold().strip('"'): each for each in in_use if re.findall(r"\d+", each) == numbers}
+    near = [] if key in in_use else get_close_matches(key.casefold().strip('"'), folded, 1, 0.75)
+    return folded[near[0]] if near else None

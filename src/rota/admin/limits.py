@@ -13,7 +13,7 @@ from rota.errors import ConfigError
 from rota.model import LimitRow, State
 from rota.model.limits import KeySize
 from rota.model.queries import LimitJobs
-from rota.rules.keys import spellings
+from rota.rules.keys import sized_key, spellings
 from rota.rules.limit_sizes import Rate, Size, read_concurrency, read_size
 from rota.rules.limit_status import LimitStatus, limit_status
 from rota.rules.limits import Declared
@@ -77,7 +77,7 @@ def limit_jobs(store: Store, name: str, key: str = "", limit: int = 20) -> Limit
     """
     check_name("limit", name)
     if not isinstance(key, str) or "\0" in key or key.encode(errors="ignore").decode() != key:
-        raise ConfigError(f"key={brief(key)}: pass the key of a partition, as `rota limits` lists it")
+        raise ConfigError(f"key={brief(key)}: pass the key as `rota limits` lists it")
     if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= _MAX_JOBS:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {_MAX_JOBS}")
     running, held = extended(store).permit_holders(name, key, limit), extended(store).held_jobs(name, key, limit)
@@ -122,13 +122,21 @@ def change_key_size(
     size: str | None,
     typed: str,
     now: Micros | None,
-) -> str | None:
-    """Set or clear the size of a key that an operator has typed. Describe that for the audit log, unless nothing changed."""
-    key = key_sizes.stored_key(key_sizes.typed_key(typed))
-    had_one = size is not None or extended(store).find_key_sizes([(check_name("limit", name), key)])
+) -> tuple[str | None, str | None]:
+    """Set or clear the size of a key that an operator has typed, or has taken from a listing.
+
+    Returns a description for the audit log, unless nothing changed, and a warning if the key looks like a misspelling.
+    """
+    in_use = {sized_key(row.key) for row in store.rooms() if row.name == name and row.key}
+    check_name("limit", name)
+    is_listed = typed in in_use or (typed.isprintable() and extended(store).find_key_sizes([(name, typed)]))
+    key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))  # a long key is listed cut
+    had_one = size is not None or extended(store).find_key_sizes([(name, key)])
     stored = set_size(store, registry, name, size, now, key)
     subject = f"{'a key' if redactor.hides_keys(name) else f'key {key}'} of limit {name!r}"
-    return None if not had_one else f"cleared the size of {subject}" if stored is None else f"set {subject} to {str(stored)!r}"
+    done = None if not had_one else f"cleared the size of {subject}" if stored is None else f"set {subject} to {str(stored)!r}"
+    meant = None if redactor.hides_keys(name) or (done and stored is None) else key_sizes.similar_key(key, in_use)
+    return done, meant and f"no recent job has the key {key}: did you mean {meant}?"
 
 
 def _is_stored(store: Store, name: str) -> bool:

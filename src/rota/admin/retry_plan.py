@@ -67,7 +67,7 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
         raise unknown_step(job.id, links, step)
     again: list[SavedStep] = []
     kept: list[SavedStep] = []
-    for link in step_links(flows, job.id):
+    for link in step_links(flows, job.id)[0]:
         saved = describe(flows, link)
         signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
         if saved.kind == "attempt" and any(each.name == saved.name for each in again[-1:]):

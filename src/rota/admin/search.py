@@ -20,6 +20,7 @@ from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
 from rota.model.context_facts import OWNER
 from rota.model.states import WAITING
+from rota.rules.error_groups import GROUP_ID_LENGTH, error_text, group_id, masked
 from rota.rules.options import check_flag, check_name
 from rota.rules.search import Hidden, matches, parse_query
 from rota.stores.base import Feature, Store, supports
@@ -85,6 +86,8 @@ class Search(Struct, frozen=True):
     """Only jobs that have steps, dependencies or children."""
     owner: str | None = None
     """Only jobs that this user enqueued over HTTP under a restricted grant. The name is percent-encoded."""
+    error_group: str | None = None
+    """Only the failed and retrying jobs of the `FailureGroup` with this `id`."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
@@ -93,9 +96,11 @@ class Search(Struct, frozen=True):
         for name in ("since", "until"):
             if (value := getattr(self, name)) is not None and (isinstance(value, bool) or not isinstance(value, int)):
                 raise ConfigError(f"{name}={brief(value)}: pass a time in microseconds since the epoch")
-        for name in ("error", "error_type", "text", "query", "fair"):
+        for name in ("error", "error_type", "text", "query", "fair", "error_group"):
             if (value := getattr(self, name)) is not None and not isinstance(value, str):
                 raise ConfigError(f"{name}={brief(value)}: pass a string")
+        if self.error_group is not None and len(self.error_group) != GROUP_ID_LENGTH:
+            raise ConfigError(f"error_group={brief(self.error_group)}: pass an id that `rota jobs failures` lists")
         check_flag("failing", self.failing)
         check_flag("stranded", self.stranded)
         check_flag("awaiting_signal", self.awaiting_signal)
@@ -108,11 +113,16 @@ class Search(Struct, frozen=True):
     @property
     def filter(self) -> Filter:
         """The part of the search that `Store.find` can test."""
-        implied = (*WAITING, State.FAILED) if self.failing else (State.CANCELLED,) if self.stranded else ()
+        implied = (*WAITING, State.FAILED) if self.by_failure else (State.CANCELLED,) if self.stranded else ()
         states = where(self.states).states or implied
         if self.by_signal and (not states or State.SCHEDULED in states):  # so a change spares a job whose signal has just come
             states = (State.SCHEDULED,)
         return Filter(states, self.queue, self.task, self.key, self.worker)
+
+    @property
+    def by_failure(self) -> bool:
+        """Whether only jobs whose last attempt failed match."""
+        return self.failing or self.error_group is not None
 
     @property
     def by_signal(self) -> bool:
@@ -343,9 +353,9 @@ class _Scan:
             ]
             yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
             return
-        if self._oldest_first or (self._search.failing and implements(self._store, "scan_from")):
+        if self._oldest_first or (self._search.by_failure and implements(self._store, "scan_from")):
             scan = extended(self._store).scan_from
-            yield from scan(self._filter, before, oldest_first=self._oldest_first, attempted=self._search.failing)
+            yield from scan(self._filter, before, oldest_first=self._oldest_first, attempted=self._search.by_failure)
             return
         if self._filter.key is None and supports(self._store, Feature.SCAN):  # `find` has an index for unique keys
             yield from extended(self._store).scan(self._filter, before)
@@ -381,10 +391,13 @@ class _Scan:
         elif search.by_signal:
             rows = [row for row in rows if awaits(self._store, row, search.signal)]
         by_error = bool(search.error) or search.error_type is not None
-        with_reason = [row.id for row in rows if row.reason is not None] if by_error or search.failing or search.query else []
+        needs_types = by_error or search.by_failure or search.query
+        with_reason = [row.id for row in rows if row.reason is not None] if needs_types else []
         types = extended(self._store).error_types(with_reason) if with_reason else {}
-        if search.failing:
+        if search.by_failure:
             rows = [row for row in rows if row.state is State.FAILED or is_retrying(row, types.get(row.id))]
+        if (group := search.error_group) is not None:
+            rows = [row for row in rows if group == group_id(row.task, types.get(row.id, ""), masked(row.reason or ""))]
         if by_error:
             error = (search.error or "").casefold()
             rows = [
@@ -392,7 +405,7 @@ class _Scan:
                 for row in rows
                 if row.reason is not None
                 and search.error_type in (None, types.get(row.id, ""))
-                and error in f"{types.get(row.id, '')}: {row.reason}".casefold()
+                and error in error_text(types.get(row.id, ""), row.reason).casefold()
             ]
         if search.stranded:
             stranded = set(find_stranded(self._store, rows))

@@ -11,7 +11,7 @@ from rota._utils.ids import is_id
 from rota.admin.waits import expected_types
 from rota.codec.signal_types import SignalType
 from rota.model import Link, State
-from rota.rules.steps import EXPECTS, SIGNAL, split_name, timeouts_before, wait_name
+from rota.rules.steps import EXPECTS, SIGNAL, cancelled_waits, split_name, timeouts_before, wait_name
 from rota.rules.waits import awaited_name, is_any, is_for_message
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
@@ -55,10 +55,11 @@ def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str,
     other = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
     if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
         return None
+    cancelled = cancelled_waits(link.name for link in steps)
     pending = {
         each: kind if is_any(wait) else "message" if is_for_message(wait) else "signal"
         for wait in waits
-        if read_signal(store, id, wait.name) is None
+        if wait.name not in cancelled and read_signal(store, id, wait.name) is None
         for each in names_of(store, wait)
     }
     if other and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads

@@ -12,7 +12,7 @@ from rota.errors import ConfigError
 from rota.model import JobRow, State
 from rota.model.signal_waits import PartialWaits, SignalWait
 from rota.rules.options import MAX_INT32
-from rota.rules.steps import SIGNAL, split_name
+from rota.rules.steps import SIGNAL, cancelled_waits, split_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
@@ -120,7 +120,9 @@ def awaits(store: Store, job: JobRow, signal: str | None) -> bool:
     if job.state is not State.SCHEDULED or not job.listening:
         return False
     flows = extended(previews(store))
-    waits = (link for link in reversed(flows.steps(job.id)) if split_name(link.name)[1] == SIGNAL)
+    steps = flows.steps(job.id)
+    cancelled = cancelled_waits(link.name for link in steps)
+    waits = (link for link in reversed(steps) if split_name(link.name)[1] == SIGNAL and link.name not in cancelled)
     return any(signal in (None, *names_of(flows, wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
 
 

@@ -35,11 +35,11 @@ def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[Sa
     if not job.claim:
         return [], 0
     flows = extended(previews(store))
-    saved = step_links(flows, job.id)
+    saved, cancelled = step_links(flows, job.id)
     shown = saved[-MAX_STEPS:]
     if whole:
         shown, flows = [replace(step, result=whole_result(flows, step)) for step in shown], extended(store)
-    return [describe(flows, step) for step in shown], max(0, len(saved) - MAX_STEPS)
+    return [describe(flows, step, cancelled) for step in shown], max(0, len(saved) - MAX_STEPS)
 
 
 class Marks(Struct, frozen=True):
@@ -105,6 +105,7 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
         )
     if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
         asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now]
+        asleep = [step for step in asleep if not step.cancelled]
         first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
         return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
     counts, links, predecessor = parents_of(store, job)

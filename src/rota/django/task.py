@@ -63,6 +63,7 @@ class RotaTask(Task):  # type: ignore[misc]
         timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
         fair: object = None,
+        metadata: Mapping[str, str] | None = None,
     ) -> Self:
         """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""
         given = {name: value for name, value in locals().items() if name in CALL_OPTIONS and name != "priority"}

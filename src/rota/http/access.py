@@ -20,7 +20,7 @@ SCOPED_OPTIONS = ("key", "sequence", "fair", "after")
 OPTIONS = (
     *SCOPED_OPTIONS,
     *("queue", "priority", "delay", "run_at", "key_until", "max_attempts", "expires", "replace", "max_delay", "when"),
-    *("timeout", "halt"),
+    *("timeout", "halt", "metadata"),
 )
 
 
@@ -33,7 +33,7 @@ class Grant:
 
     - `own`: every action covers only the jobs that this user has enqueued under a restricted grant.
     - `arguments`: the values, by parameter name, that each of the user's calls gets. A call cannot pass other values.
-    - `options`: the only options that a call may pass.
+    - `options`: the only options that a call may pass. A restricted grant allows `metadata` only if it is listed here.
     - `shared`: those of `"key"`, `"sequence"`, `"fair"` and `"after"` that may name the work of others all the same.
 
     >>> Grant("shop", actions=["enqueue", "read"], tasks=["resize"]).allows("cancel", "resize")
@@ -75,6 +75,10 @@ class Grant:
     @property
     def covers_all_jobs(self) -> bool:
         return self.tasks is None and not self.own
+
+    def allows_option(self, name: str) -> bool:
+        """A start hook may select a tenant by a job's metadata, so a restricted grant must ask for that option."""
+        return name in self.options if self.options is not None else not (name == "metadata" and self.is_restricted)
 
     def scopes(self, option: str) -> bool:
         """Return whether this option may name only the user's own work."""

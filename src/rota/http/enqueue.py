@@ -69,6 +69,7 @@ class CallOptions(Struct, forbid_unknown_fields=True):
     timeout: float | str | None = None
     halt: bool | None = None
     fair: str | int | None = None
+    metadata: dict[str, str] | None = None
 
 
 class Call(Struct, forbid_unknown_fields=True):

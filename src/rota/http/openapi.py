@@ -24,7 +24,7 @@ async def get(context: Context) -> Response:
 
 def _document(context: Context) -> dict[str, Any]:
     grant = context.grant
-    components = SHARED | {"CallOptions": call_options(grant.options)}
+    components = SHARED | {"CallOptions": call_options(grant.allows_option)}
     paths: dict[str, dict[str, operations.Operation]] = {}
     ids: set[str] = set()
     for name, task in sorted(context.app.tasks.items()):

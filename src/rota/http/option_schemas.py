@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable
 
 from rota._utils.durations import UNITS
 from rota.codec.json_schema import Schema
 from rota.http.enqueue import MAX_CALLS
 from rota.http.schemas import BOOLEAN, INTEGER, NUMBER, TEXT, TIME, array, nullable
-from rota.rules.options import MAX_INT32, NAME_LIMIT
+from rota.rules.options import MAX_INT32, MAX_METADATA, NAME_LIMIT
 
 NAME = TEXT | {"minLength": 1, "maxLength": NAME_LIMIT, "pattern": r"^[^\x00-\x1f\x7f-\x9f]+$"}
 ID = TEXT | {"pattern": "^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$"}
@@ -35,6 +35,9 @@ OPTIONS: dict[str, Schema] = {
     "timeout": {"anyOf": [*_POSITIVE, _NULL]},
     "halt": nullable(BOOLEAN),
     "fair": {"anyOf": [NAME, INTEGER, _NULL]},
+    "metadata": nullable(
+        {"type": "object", "propertyNames": NAME, "additionalProperties": NAME, "maxProperties": MAX_METADATA}
+    ),
 }
 
 
@@ -53,9 +56,9 @@ _RULES = {
 }
 
 
-def call_options(allowed: Collection[str] | None) -> Schema:
+def call_options(is_allowed: Callable[[str], bool]) -> Schema:
     """Return the schema of a call's options, with only those that a grant allows."""
-    names = [name for name in OPTIONS if allowed is None or name in allowed]
+    names = [name for name in OPTIONS if is_allowed(name)]
     return {
         "description": "The options of a job. A duration is a number of seconds, or text such as `1h30m`.",
         "type": "object",

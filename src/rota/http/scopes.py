@@ -32,7 +32,7 @@ SHOWN_TO_ALL, SHOWN_TO_SENDER, SHOWN_TO_READER = map(json_keys, ("all", "sender"
 
 def scoped_options(grant: Grant, given: dict[str, Any]) -> dict[str, Any]:
     """Return a call's options with the names that the grant scopes. Raises `HttpError` for one that it does not allow."""
-    if grant.options is not None and (refused := next((name for name in given if name not in grant.options), None)):
+    if refused := next((name for name in given if not grant.allows_option(name)), None):
         raise HttpError(403, f"you may not pass the option {refused!r}", parameter=refused)
     scoped = dict(given)
     for name in given.keys() & {"key", "sequence", "fair"}:

@@ -28,6 +28,10 @@ class Fact(Generic[_T]):
         member = f'"{self.name}":{json.encode(value).decode()}'
         return f"{{{member}}}" if context is None else f"{context[:-1]},{member}}}"
 
+    def replace(self, context: str, value: _T) -> str:
+        """Return a context that has this fact, with another value for it."""
+        return json.encode({**json.decode(context, type=dict[str, Raw]), self.name: value}).decode()
+
     def read(self, context: str | None) -> _T | None:
         """Return the fact, or `None` if the context lacks it or cannot be read."""
         if context is None or self.name not in context:
@@ -45,6 +49,6 @@ SCHEDULE = Fact("rota.schedule", tuple[str, Micros])
 OWNER = Fact("rota.user", str)
 """The user of the restricted grant that enqueued the job over HTTP."""
 METADATA = Fact("rota.metadata", dict[str, str])
-"""The strings that `on_enqueue` hooks attached."""
+"""The strings that `using(metadata=…)` and `on_enqueue` hooks attached."""
 POSITIONAL = Fact("rota.positional", int)
 """How many arguments the caller passed by position."""

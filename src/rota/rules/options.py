@@ -15,11 +15,13 @@ from rota._utils.ids import is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob
-from rota.model.context_facts import TIMEOUT
+from rota.model.context_facts import METADATA, TIMEOUT
 from rota.rules.keys import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
 
 NAME_LIMIT = 200
+MAX_METADATA = 20
+"""The most names in the metadata of `using`."""
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
 DEFAULTS = ("queue", "priority", "max_attempts", "expires")
@@ -70,6 +72,8 @@ class Options(Struct, frozen=True, kw_only=True):
     halt: bool = False
     fair: str | None = None
     key_for: Micros | None = None
+    metadata: tuple[tuple[str, str], ...] = ()
+    """Sorted by name, so that equal metadata puts the items of a batch into one group."""
 
 
 class HasId(Protocol):
@@ -138,10 +142,18 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
                 return {name: fair_text(value)}
             except (ValueError, RecursionError):
                 raise ConfigError(f"fair={brief(value)}: pass the key itself, which is {KEY_TYPES}") from None
+        case "metadata":
+            return {name: _metadata(value)}
         case "max_delay":
             return {name: to_duration(value, name)}
         case _:
             raise TypeError(f"{name} is not an enqueue option")
+
+
+def _metadata(given: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    if not isinstance(given, Mapping) or len(given) > MAX_METADATA:
+        raise ConfigError(f"metadata={brief(given)}: pass a dict of at most {MAX_METADATA} strings, such as {{'plan': 'pro'}}")
+    return tuple(sorted((check_name("metadata name", name), check_name("metadata value", given[name])) for name in given))
 
 
 def _key_for(until: Duration) -> Micros | None:
@@ -225,6 +237,8 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     """Return the job to insert for one call with these options."""
     if options.timeout is not None:
         context = TIMEOUT.add(context, options.timeout / SECOND)
+    if options.metadata:
+        context = METADATA.add(context, dict(options.metadata))
     expires_at = options.expires_at
     if options.expires is not None and options.run_at is not None and options.run_at + options.expires > _LATEST_EXPIRY:
         expires_at = _LATEST_EXPIRY

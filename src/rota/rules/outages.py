@@ -13,6 +13,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.codec.text import one_line
 from rota.model import Activity
 from rota.model.queries import FailedJob
+from rota.rules.error_groups import public_name
 from rota.rules.health import FAILING_RATE, FAILURE_REPORTED_FOR, RECENT, Period, Problem, ProblemKind, Severity
 from rota.rules.history import HOUR, OTHER, RETENTION
 from rota.rules.streaks import MAX_FAILURES, Streak
@@ -167,12 +168,13 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     kept = [job for job in jobs if job.id not in health.pruned]
     [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
     if not kept:
-        text += f": {one_line(kind) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
+        text += f": {one_line(public_name(kind)) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
         if outage:
             text += f"; this ends when it succeeds, or with rota jobs delete --status failed --task {quote(task)}"
         return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity)
     sample = max((job for job in kept if job.error_type == kind), key=lambda job: job.failed_at)
-    error = one_line(sample.error if sample.error.startswith(kind) else f"{kind}: {sample.error}")
+    kind, message = public_name(kind), public_name(sample.error)
+    error = one_line(message if message.startswith(kind) else f"{kind}: {message}")
     redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
     return Problem(
         ProblemKind.FAILING, f"{text}: {error}", len(jobs), task=task, job=sample.id, severity=severity, redacted=redacted

@@ -13,12 +13,14 @@ from msgspec import Struct
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import JobRow
+from rota.rules.error_groups import error_text
 
 MAX_LENGTH = 2_000
 _STRING = r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'"""
 _TERM = re.compile(
     rf"""(?:\{{?"(?P<key>[\w.-]+)":\s*|(?P<name>[^\W\d][\w.-]*)\s?=\s?)"""
-    rf"""(?P<value>{_STRING}|\[[^][]*]|\{{[^{{}}]*}}|[^\s,}}]+)[,}}]*|(?P<phrase>{_STRING})(?=[\s,]|$),?|(?P<word>\S+)"""
+    rf"""(?P<value>{_STRING}|\[[^][]*]|\{{[^{{}}]*}}|[^\s,}}]+)[,}}]*|(?P<phrase>{_STRING})(?=[\s,]|$),?"""
+    rf"""|(?P<word>(?P<label>[^\W\d][\w.-]*):(?P<labelled>(?:{_STRING})(?=[\s,]|$)|\S*[^\s,:…])\S*|\S+)"""
 )
 _ID = re.compile(r"""(?:(\w+)["']?\s?[=:]\s?["']?)?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})\b""", re.IGNORECASE)
 _ID_SUFFIX = re.compile(r"\[[0-9a-f-]{6,36}]|(?![0-9]+$)[0-9a-f-]{6,36}")
@@ -64,6 +66,9 @@ def parse_query(text: str) -> Query:
     for found in _TERM.finditer(text):
         if name := found["key"] or found["name"]:
             terms.append(_term(_unquoted(found["value"]), name, found[0].rstrip(",}")))
+        elif found["label"]:  # `name:value` is also text, as a URL or a key such as `order:7` is
+            text_term = _term(found["word"].rstrip(",:…"))
+            terms.append(Term(text_term.pattern, _unquoted(found["labelled"]), found["label"]))
         else:
             terms.append(_term(_unquoted(found["phrase"]) if found["phrase"] else found["word"].rstrip(",:…") or found["word"]))
     if terms and not any(term.name or term.value for term in terms):  # it must not select every job
@@ -74,7 +79,7 @@ def parse_query(text: str) -> Query:
 def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> bool:
     """Return whether a job matches every term. `values` has its redacted arguments and context."""
     pairs = list(_pairs("", values))
-    error = f"{error_type}: {job.reason or ''}"
+    error = error_text(error_type, job.reason or "")
     own = (job.task, job.queue, job.key or "", job.sequence or "", error)
     text = "\n".join([*own, *(f"{name}\n{value}" for name, value in pairs)])
     for term in query.terms:

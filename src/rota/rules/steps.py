@@ -95,6 +95,25 @@ def wait_mark(stored: str, tag: str) -> str:
     return stored_name(stored.rsplit(_SEPARATOR, 2)[0], tag)
 
 
+def cancel_mark(wait: str, number: int) -> str:
+    """Return the name of a mark that the task has cancelled a wait or, with an odd number, called it again.
+
+    The name alone has the fact, so that a store can leave cancelled waits out of a listing.
+    """
+    return _SEPARATOR.join(("", SEEN, wait, str(number)))
+
+
+def cancelled_waits(saved: Iterable[str]) -> set[str]:
+    """Return the waits that were cancelled when the job was last suspended, given the stored names of all its steps.
+
+    >>> cancelled_waits([cancel_mark("nap", 0), cancel_mark("doze", 0), cancel_mark("doze", 1), stored_name("", SEEN)])
+    {'nap'}
+    """
+    prefix = stored_name("", SEEN).removesuffix("0")
+    marks = Counter(name[len(prefix) :].rpartition(_SEPARATOR)[0] for name in saved if name.startswith(prefix))
+    return {wait for wait, count in marks.items() if wait and count % 2}
+
+
 def number_in(stored: str) -> int:
     """Return the number in a stored name that has a tag."""
     return int(stored.rpartition(_SEPARATOR)[2])

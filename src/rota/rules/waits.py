@@ -54,6 +54,11 @@ class Wait(Struct, frozen=True):
     any_of: list[str] = []
     """The names that it has passed to `wait_any`. Each may be that of a signal or of a message."""
 
+    @property
+    def names(self) -> list[str]:
+        """All the signals and messages that it waits for."""
+        return [*self.signals, *self.messages, *self.any_of]
+
 
 class AnyWait(Struct, frozen=True):
     """The saved value of a `wait_any`. It has the tag `SIGNAL`, and its signal is the name that it returns."""

@@ -148,7 +148,7 @@ class CurrentJob(StepMethods):
 
     @property
     def metadata(self) -> dict[str, str]:
-        """The strings that `on_enqueue` hooks stored with the job."""
+        """The strings that `using(metadata=…)` and `on_enqueue` hooks stored with the job."""
         return METADATA.read(self._claimed.context) or {}
 
     @property

@@ -75,7 +75,10 @@ class HookedEnqueue:
         """Return the job with the hooks' metadata, or unchanged if that would exceed `max_payload`."""
         if self._metadata is None:
             return job
-        context = METADATA.add(job.context, msgspec.Raw(self._metadata))
+        if job.context and (own := METADATA.read(job.context)):  # a hook wins, so that no caller can pose as another tenant
+            context = METADATA.replace(job.context, own | msgspec.json.decode(self._metadata))
+        else:
+            context = METADATA.add(job.context, msgspec.Raw(self._metadata))
         if context.startswith(BATCH_PREFIX):  # start hooks see one item's metadata, and may choose a tenant by it
             shared = sorted(each for each in (METADATA.read(context) or {}).items() if each[0] not in self._call.per_item)
             context = in_subgroup(context, shared) if shared else context

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Literal, cast
 
@@ -14,7 +15,20 @@ from rota._utils.dataclass_view import like_dataclass
 from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State, Waiting
 from rota.rules.messages import MAX_COUNTED, message_name, unread_warning
-from rota.rules.steps import AGAIN, ATTEMPT, ERROR, EXPECTS, GATHER, ONCE, REJECTED, SEEN, SIGNAL, SKIPPED, split_name
+from rota.rules.steps import (
+    AGAIN,
+    ATTEMPT,
+    ERROR,
+    EXPECTS,
+    GATHER,
+    ONCE,
+    REJECTED,
+    SEEN,
+    SIGNAL,
+    SKIPPED,
+    cancelled_waits,
+    split_name,
+)
 from rota.stores.base import ExtendedStore, WorkflowStore
 from rota.stores.previews import whole_result
 
@@ -51,9 +65,9 @@ class Step(Struct, frozen=True):
     until: datetime | None = None
     """When a `sleep` ends, a `signal`, `message` or `any` times out, or the next `attempt` is due."""
     error: str | None = None
-    """The class and message of an `error` or `attempt`, the text of a `warning`, or "timed out" for a wait."""
+    """The class and message of an `error` or `attempt`, the text of a `warning`, or "timed out" or "cancelled" for a wait."""
     pending: bool = False
-    """Whether a `signal`, `message` or `any` has neither come nor timed out."""
+    """Whether a `signal`, `message` or `any` has not come, has not timed out, and was not cancelled by the task."""
 
 
 class SavedStep(Struct, frozen=True):
@@ -69,6 +83,13 @@ class SavedStep(Struct, frozen=True):
     """Which one an `attempt` was, such as "2 of 5"."""
     names: list[str] = []
     """What a `wait_any` waits for."""
+    cancelled: bool = False
+    """Whether the task has cancelled a wait that has no outcome."""
+
+    @property
+    def unanswered(self) -> str | None:
+        """The `error`, or else that the wait was cancelled."""
+        return "cancelled" if self.cancelled else self.error
 
     @property
     def receives(self) -> bool:
@@ -85,18 +106,19 @@ class SavedStep(Struct, frozen=True):
 
     @property
     def pending(self) -> bool:
-        return self.listens and self.value is None and self.error is None
+        return self.listens and self.value is None and self.unanswered is None
 
 
 def read_steps(store: WorkflowStore, job: str, *, has_ended: bool = False) -> list[Step]:
     """Return a job's steps in the order in which they were saved."""
     steps = []
-    for link in step_links(store, job):
-        saved = describe(store, link)
+    links, cancelled = step_links(store, job)
+    for link in links:
+        saved = describe(store, link, cancelled)
         kind = step_errors.TYPES.get(split_name(link.name)[1], Any)
         value = None if saved.value is None else msgspec.json.decode(saved.value, type=kind)
         until = None if saved.until is None else to_datetime(saved.until)
-        steps.append(Step(saved.name, saved.kind, value, saved.jobs, until, saved.error, saved.pending))
+        steps.append(Step(saved.name, saved.kind, value, saved.jobs, until, saved.unanswered, saved.pending))
     return steps + [Step("", "warning", error=each) for each in (unread_warnings(store, job) if has_ended else ())]
 
 
@@ -106,13 +128,14 @@ def unread_warnings(store: WorkflowStore, job: str) -> list[str]:
     return [unread_warning(link.name for link in unread)] if unread else []
 
 
-def step_links(store: WorkflowStore, job: str) -> list[Link]:
-    """Return the links of a job's steps, without the marks on its gathers and signals."""
+def step_links(store: WorkflowStore, job: str) -> tuple[list[Link], set[str]]:
+    """Return the links of a job's steps, without the marks on its gathers and signals, and its cancelled waits."""
     steps = waits.with_renewals(store.steps(job))
-    return [step for step in steps if split_name(step.name)[1] not in (ONCE, GATHER, SEEN, EXPECTS, REJECTED, AGAIN)]
+    shown = [step for step in steps if split_name(step.name)[1] not in (ONCE, GATHER, SEEN, EXPECTS, REJECTED, AGAIN)]
+    return shown, cancelled_waits(step.name for step in steps)
 
 
-def describe(store: WorkflowStore, step: Link) -> SavedStep:
+def describe(store: WorkflowStore, step: Link, cancelled: Container[str] = ()) -> SavedStep:
     name, tag = split_name(step.name)
     text = whole_result(store, step) if tag in (ERROR, SKIPPED, ATTEMPT) else None
     if tag == ATTEMPT:
@@ -133,9 +156,10 @@ def describe(store: WorkflowStore, step: Link) -> SavedStep:
         if waits.is_any(step):
             step = replace(step, result=whole_result(store, step))
             kind, names = "any", waits.awaited_names(step)
-        return SavedStep(name, kind, value, waits.wake_time(step), error="timed out" if timed_out else None, names=names)
+        error, is_cancelled = "timed out" if timed_out else None, signal is None and step.name in cancelled
+        return SavedStep(name, kind, value, waits.wake_time(step), error=error, names=names, cancelled=is_cancelled)
     if (until := waits.wake_time(step)) is not None:
-        return SavedStep(step.name, "sleep", until=until)
+        return SavedStep(step.name, "sleep", until=until, cancelled=step.name in cancelled)
     if waits.gathered(step) and (jobs := store.waiting([step.job], step.name).get(step.job)) is not None:
         return SavedStep(step.name, "gather", jobs=jobs)
     value = step.result and step_arguments.split_digest(step.result)[0]

@@ -133,6 +133,7 @@ class Configurable(Generic[U_co]):
         timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
         fair: object = None,
+        metadata: Mapping[str, str] | None = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
@@ -157,6 +158,9 @@ class Configurable(Generic[U_co]):
         `timeout` replaces the task's timeout for each attempt of the job.
 
         `fair` is the job's fairness key, such as a tenant's id. It replaces the one that the task computes.
+
+        `metadata` tags the job with strings, such as `{"customer": "acme"}`. A search for `customer=acme` finds the job, and
+        the task reads them as `current_job().metadata`.
 
         `connection` is your own connection to the store's database. The job joins the transaction that is open on it, and
         exists only if that commits. It may be a psycopg, asyncpg, sqlite3, aiosqlite or Django connection, or a SQLAlchemy

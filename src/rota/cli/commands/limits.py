@@ -40,7 +40,7 @@ COLUMNS = (
 def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     """List concurrency and rate limits: each limit's size, its running and held jobs, and whether it has capacity.
 
-    A partitioned limit has a row for each key that was used recently or has a size of its own. Sizes declared in task code need
+    A limit with keys has a row for each key that was used recently or has a size of its own. Sizes declared in task code need
     --app; with --url, only overrides and current usage are shown.
 
     \b
@@ -134,10 +134,12 @@ def clear(ctx: click.Context, name: str, key: str | None) -> None:
 
 
 def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
-    done = change_key_size(app.store, app.limit_registry, Redactor(app.tasks), name, size, key, app.now())
+    done, warning = change_key_size(app.store, app.limit_registry, Redactor(app.tasks), name, size, key, app.now())
     if done is not None:
         audit(app, "override", done)
     echo(done or f"key {key} of {name} has no size of its own")
+    if warning:
+        echo(f"rota: {warning}", err=True)
 
 
 def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:

@@ -43,6 +43,13 @@ class _KeyUntil(click.Choice):  # type: ignore[type-arg]  # generic only in newe
             self.fail(f"{value!r} is not {', '.join(self.choices)} or a duration such as 24h", param, ctx)
 
 
+def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ...]) -> dict[str, str] | None:
+    values = {name: value for name, equals, value in (text.partition("=") for text in texts) if equals}
+    if len(values) < len(texts):
+        raise click.BadParameter("pass NAME=VALUE, once for each name")
+    return values or None
+
+
 @click.command(short_help="Enqueue a job by task name.")
 @click.argument("name")
 @click.argument("args", nargs=-1)
@@ -67,6 +74,9 @@ class _KeyUntil(click.Choice):  # type: ignore[type-arg]  # generic only in newe
 @click.option("--sequence", help="Run after all earlier jobs of this sequence.")
 @click.option("--halt", is_flag=True, help="With --sequence: if the job fails, later ones wait until it is retried or deleted.")
 @click.option("--fair", metavar="KEY", help="Fairness key, such as a tenant's id. Keys with due jobs take turns.")
+@click.option(
+    "--metadata", multiple=True, metavar="NAME=VALUE", callback=_metadata, help="Tag the job for searches. Can be repeated."
+)
 @click.option("--timeout", type=duration, help="Maximum duration of an attempt. Default: the task's.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option(

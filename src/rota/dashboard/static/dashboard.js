@@ -125,7 +125,8 @@ byId("unfold")?.addEventListener("click", ({ currentTarget: button }) => {
 let live = preferences.get("live") !== "off";
 
 function showStatus(problem = "") {
-  byId("live").setAttribute("aria-pressed", live);
+  byId("live-label").textContent = !live ? "Paused" : problem ? "Not updating" : "Live";
+  byId("live").classList.toggle("off", !live);
   byId("live").classList.toggle("stale", problem !== "");
   if (byId("stale").textContent !== problem) byId("stale").textContent = problem;
 }

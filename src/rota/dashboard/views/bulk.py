@@ -22,7 +22,9 @@ from rota.admin import jobs as admin_jobs
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import Change
 from rota.admin.effects import effects_of
+from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.followers import Stranded
+from rota.admin.signal_waits import read_waits
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -30,7 +32,8 @@ from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, UNFINISHED, State, Transition
+from rota.model import TRANSITIONS, UNFINISHED, JobRow, State, Transition
+from rota.model.states import WAITING
 from rota.stores.previews import previews
 
 STEP_SECONDS = 0.5
@@ -61,6 +64,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         jobs = [job for job in previews(page.store).get(ids) if job.state in TRANSITIONS[action]]
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
+        shown |= {"errors": groups_among(page.store, jobs), "examined_all": True, "awaiting": _awaiting(page, jobs)}
         return page.render(
             "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
         )
@@ -70,6 +74,8 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     sampled = count.before is not None or len(jobs) < count.jobs
     # Jobs beyond the sample may be in any of the states that the search allows.
     possible = [state for state in map(State, search.states) if sampled and not search.failing]
+    errors, examined_all = _errors(page, search, jobs) if sampled else (groups_among(page.store, jobs), True)
+    shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
     return page.render(
         "confirm.html",
         live=False,
@@ -82,6 +88,29 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         effects=effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible),
         **shown,
     )
+
+
+def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[FailureGroup], bool]:
+    """Return the errors of more jobs than the sample has, and whether no other matching job can have one."""
+    states = {*search.filter.states}
+    waiting, failed = states.intersection(WAITING), State.FAILED in states
+    if not (waiting or failed):
+        return [], True
+    rest = replace(search, states=(), queue=None, task=None, failing=False, error_type=None, error_group=None)
+    if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
+        return groups_among(page.store, sample), False
+    jobs = replace(
+        page.failing, failed=page.failing.failed if failed else [], retrying=page.failing.retrying if waiting else []
+    )
+    found = jobs.groups(queue=search.queue, task=search.task)
+    groups = [each for each in found.groups if search.error_type in (None, each.error_type)]
+    return [each for each in groups if search.error_group in (None, each.id)], found.complete
+
+
+def _awaiting(page: Page, jobs: list[JobRow]) -> set[str]:
+    """Return those of these jobs that wait for a signal."""
+    listening = {job.id for job in jobs if job.listening}
+    return listening and listening.intersection(read_waits(page.store).by_job())
 
 
 def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:

@@ -1,4 +1,4 @@
-"""Failed and retrying jobs, grouped by task and error type."""
+"""Failed and retrying jobs, grouped by task and error."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from rota.dashboard import forms
 from rota.dashboard.page import Page
 
 _ORDERS: dict[str, Callable[[FailureGroup], Any]] = {
-    "name": attrgetter("task", "error_type"),
+    "name": attrgetter("task", "error_type", "message"),
     "jobs": attrgetter("jobs"),
     "retrying": attrgetter("retrying"),
     "failed": lambda group: group.jobs - group.retrying,

@@ -24,6 +24,7 @@ from rota.codec.previews import Cut
 from rota.dashboard.formats import MAX_JSON, utc
 from rota.dashboard.graph import draw, progress_of
 from rota.dashboard.page import Page
+from rota.dashboard.value_form import form_for
 from rota.dashboard.views.jobs import actions_for
 from rota.errors import JobNotFound, MoveRefused, WaitTimeout
 from rota.model import State, Transition
@@ -67,6 +68,7 @@ def show(page: Page, id: str) -> Response:
         "job.html",
         job=job,
         retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
+        awaits_signal=explained.wait is not None and bool(explained.wait.names),
         context=context,
         lasting_key=key_of(page.store, job),
         editable=can_edit(job, page.site.redactor),
@@ -91,6 +93,7 @@ def show(page: Page, id: str) -> Response:
         steps=steps,
         earlier_steps=earlier_steps,
         marks=marks_of(page.store, job),
+        form_for=form_for,
         unread=unread_of(page.store, id),
         is_cut=lambda text: isinstance(text, Cut),
         max_json=MAX_JSON,

@@ -72,7 +72,8 @@ def index(page: Page) -> Response:
         totals=totals if filters.keys() <= {"state", "queue", "task"} else None,
         queues=sorted({count.queue for count in busiest} | ({filters["queue"]} if "queue" in filters else set())),
         tasks=sorted(page.task_names(count.task for count in busiest) | ({filters["task"]} if "task" in filters else set())),
-        actions=actions_for(states),
+        # A retry does not end a wait for a signal.
+        actions=[action for action in actions_for(states) if not (search.by_signal and action is Transition.RETRY)],
         progress_of=progress_of,
     )
 

@@ -65,8 +65,9 @@ def override(page: Page) -> Response:
 
 
 def _override_key(page: Page, name: str, size: str | None, key: str) -> Response:
-    done = change_key_size(page.store, page.app.limit_registry, page.site.redactor, name, size, key, page.app.now())
-    if done is None:
-        return page.redirect("limits", "That key has no size of its own.", succeeded=False)
-    page.audit("override", done)
-    return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")
+    done, warning = change_key_size(page.store, page.app.limit_registry, page.site.redactor, name, size, key, page.app.now())
+    if done is not None:
+        page.audit("override", done)
+    message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"
+    message += f"{', but' if done else ', and'} {warning}" if warning else "."
+    return page.redirect("limits", message, succeeded=bool(done and not warning))

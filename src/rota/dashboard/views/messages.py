@@ -8,8 +8,10 @@ from werkzeug.wrappers import Response
 
 from rota._utils.ids import new_id
 from rota.admin.messages import check_message
+from rota.admin.waits import steps_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
+from rota.dashboard.value_form import form_for, read_value
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import JobRow
 
@@ -21,8 +23,9 @@ def form(page: Page) -> Response:
 
 def post(page: Page) -> Response:
     values = page.request.form
-    job, name, value = page.job(values["id"]), values["name"], values.get("value", "").strip() or "null"
+    job, name = page.job(values["id"]), values["name"]
     try:
+        value = read_value(values)
         raw, message_id = raw_json(value), values.get("message_id")
         check = check_message(page.store, job.id, name, value, message_id)
         if check.mismatch and "force" not in values:
@@ -41,16 +44,21 @@ def post(page: Page) -> Response:
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
-    expected = None
+    pending = [step for step in steps_of(page.store, job)[0] if step.pending and step.kind != "signal"]
+    awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.awaited]))
+    name, expected = page.request.values.get("name", awaited[0] if len(awaited) == 1 else ""), None
     with suppress(ConfigError):  # the name is missing or invalid
-        expected = check_message(page.store, job.id, page.request.values.get("name", "")).expected
+        expected = check_message(page.store, job.id, name).expected
     return page.render(
         "message.html",
         live=False,
         status=400 if problem else 200,
         job=job,
         message_id=new_id(),  # a double click posts one message
+        name=name,
+        awaited=awaited,
         expected=expected,
+        form_for=form_for,
         problem=problem and f"Nothing was posted: {problem}.",
         misfit=misfit,
     )

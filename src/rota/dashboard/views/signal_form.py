@@ -5,9 +5,10 @@ from __future__ import annotations
 from werkzeug.wrappers import Response
 
 from rota.admin.signal_checks import check_signal, was_late
-from rota.admin.waits import marks_of
+from rota.admin.waits import marks_of, steps_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
+from rota.dashboard.value_form import form_for, read_value
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import JobRow
 
@@ -19,9 +20,9 @@ def form(page: Page) -> Response:
 
 def send(page: Page) -> Response:
     values = page.request.form
-    job, name, value = page.job(values["id"]), values["name"], values.get("value", "").strip() or "null"
+    job, name = page.job(values["id"]), values["name"]
     try:
-        raw = raw_json(value)
+        raw = raw_json(value := read_value(values))
         check = check_signal(page.store, job.id, name, value)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
@@ -43,12 +44,18 @@ def send(page: Page) -> Response:
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
+    pending = [step for step in steps_of(page.store, job)[0] if step.pending and step.kind != "message"]
+    awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.name]))
+    name = page.request.values.get("name", awaited[0] if len(awaited) == 1 else "")
     return page.render(
         "signal.html",
         live=False,
         status=400 if problem else 200,
         job=job,
-        expected=marks_of(page.store, job).expected.get(page.request.values.get("name", "")),
+        name=name,
+        awaited=awaited,
+        expected=marks_of(page.store, job).expected.get(name),
+        form_for=form_for,
         problem=problem and f"Nothing was sent: {problem}.",
         misfit=misfit,
     )

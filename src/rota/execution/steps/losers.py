@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import partial
+from itertools import count
 
 from rota.execution.steps import blocking
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
+from rota.model.control import Suspend
+from rota.rules.steps import cancel_mark
 from rota.tasks.steps import StepMethods
 
 _POLL = 0.001
@@ -22,6 +25,8 @@ class Losers:
         self._waits: dict[str, Call] = {}
         """The waits in progress, by step."""
         self._cancellations: Counter[str] = Counter()
+        self._is_cancelled: dict[str, bool] = {}
+        """By stored name, whether the task cancelled the last call of a wait while the run went on."""
         self._watched: set[Call] = set()
         """The waits for messages that are a whole asyncio task, so that only whoever awaits the task can get the message."""
         self._overtaken: set[Call] = set()
@@ -41,6 +46,7 @@ class Losers:
     def enter(self, call: Call) -> None:
         with self._run.lock:
             self._waits[call.step], call.cancellations = call, self._cancellations[call.stored]
+            self._is_cancelled[call.stored] = False
             if not call.in_thread and blocking.runs_only(call.flow, StepMethods.areceive_next):
                 self._watched.add(call)
                 call.is_forsaken = partial(self._is_forsaken, call)
@@ -51,10 +57,20 @@ class Losers:
             if call.waits and self._waits.get(call.step) is call:
                 del self._waits[call.step]
                 self._cancellations[call.stored] += cancelled
+                self._is_cancelled[call.stored] = cancelled and self._run.halt is None and not self._run.has_ended
                 self._watched.discard(call)
                 self._overtaken.discard(call)
                 call.is_forsaken = bool
             self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
+
+    def mark_cancelled(self) -> None:
+        """If the run has been suspended, queue which waits the job has given up or taken up again. Replays do not read that."""
+        with self._run.lock:
+            saved = self._journal.saved
+            for wait, is_cancelled in self._is_cancelled.items() if isinstance(self._run.halt, Suspend) else ():
+                marks = next(number for number in count() if cancel_mark(wait, number) not in saved)
+                if wait in saved and marks % 2 != is_cancelled:
+                    self._journal.add_due(cancel_mark(wait, marks), "{}")
 
     def warn_if_forsaken(self, call: Call) -> None:
         """Call it when a wait returns a new outcome."""

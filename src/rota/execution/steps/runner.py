@@ -318,6 +318,7 @@ class Steps:
                 elif self.enclosing.joined is not None:
                     await run.io(call, self.enclosing.check_committed)
                 forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
+                self._losers.mark_cancelled()
                 is_due = self._journal.has_warning or self._journal.has_due
                 if forgets or is_due or (run.halt is not None and self._replay.is_concurrent):
                     await run.io(call, self._journal.flush)

@@ -9,7 +9,7 @@ from rota.model import Link, State
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
-from rota.rules.steps import ERROR, REJECTED, SIGNAL, stored_name, wait_mark
+from rota.rules.steps import ERROR, REJECTED, SIGNAL, cancel_mark, stored_name, wait_mark
 from rota.rules.waits import signal_waits_of
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.sql.database import Run
@@ -79,5 +79,7 @@ def waits_steps(limit: int) -> Steps[list[SignalWait]]:
         [(jobs, links)] = yield "wait_sources", {"limit": counted}
     if not (jobs and links):
         return []
-    rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", {"signal": stored_name("", SIGNAL), "limit": limit}
+    seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
+    params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
+    rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", params
     return [wait for row in rows for wait in signal_waits_of(*row)][:limit]

@@ -140,11 +140,20 @@ id, task, queue, due, created_at
 -- fragment: is_wait
 name like '%' || :signal and n = 0
 
+-- fragment: cancel_mark
+(:seen || l.name || :separator)
+
 -- fragment: longest_waits
+-- A wait with an odd number of marks is cancelled.
 select j.id, j.task, j.queue, l.name, l.result,
        coalesce((select ended_at from rota_attempts where job = j.id order by claim desc limit 1), j.created_at) as since,
        case when j.due < :never then j.due end
 from j {join_waits}
 where (select true from rota_links where job = j.id and name = l.name and n = 1) is null
+  and case
+      when (select true from rota_links where job = j.id and name = {cancel_mark} || '0' and n = 0) is null then true
+      when (select true from rota_links where job = j.id and name = {cancel_mark} || '1' and n = 0) is null then false
+      else (select count(*) & 1 from rota_links where job = j.id and substr(name, 1, length({cancel_mark})) = {cancel_mark}) = 0
+  end
 order by since, j.id, l.name
 limit :limit

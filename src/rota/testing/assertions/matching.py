@@ -20,6 +20,7 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NEVER, Dependency, JobRow, State
 from rota.model.batches import group_in
+from rota.model.context_facts import METADATA
 from rota.rules.options import Options, apply, explicit_options, timeout_in
 from rota.tasks.calls import job_with_outputs
 from rota.tasks.named_task import NamedTask
@@ -129,6 +130,8 @@ class Expected:
             if name in self.given:
                 known, actual = _enqueued_option(self._stored_as(name), row)
                 expected = self._expected_option(name)
+                if name == "metadata" and isinstance(actual, dict):  # hooks may have added more
+                    actual = {key: actual[key] for key, _ in self.options.metadata if key in actual}
                 if not known or actual != expected:
                     found.append(Difference(name, actual, expected, known))
         return found
@@ -169,6 +172,8 @@ class Expected:
                 return after_option(self.options.after or ())
             case "when":
                 return _when(self.options.after or ())
+            case "metadata":
+                return dict(self.options.metadata)
             case _:
                 return getattr(self.options, name)
 
@@ -210,6 +215,8 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
             return True, row.replaced is not None
         case "timeout":
             return True, _seconds(timeout_in(row.context))
+        case "metadata":
+            return True, METADATA.read(row.context) or {}
         case "max_delay":
             return True, _seconds(row.max_due, row.created_at + wait)
         case "delay":

@@ -10,17 +10,20 @@ from dataclasses import dataclass
 from functools import partial
 
 import click
+from msgspec.structs import replace
 
 from rota._utils.formats import plural
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change, enqueued_by
 from rota.admin.counts import all_counts
+from rota.admin.failures import groups_among
 from rota.admin.followers import cancelled_followers
 from rota.admin.jobs import BATCH_SIZE, Where, dismiss_pruned, find_all
 from rota.admin.records import changed_record
 from rota.admin.search import Search, all_matches
 from rota.app import Rota
 from rota.cli.audit import recording
+from rota.cli.commands.jobs.failures import print_errors
 from rota.cli.interrupts import interruptible
 from rota.cli.loader.options import current_time
 from rota.cli.output.console import echo
@@ -28,6 +31,7 @@ from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import write_json
 from rota.codec.text import one_line, visible
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
+from rota.model.states import WAITING
 from rota.stores.previews import previews
 from rota.tasks.redaction import Redactor
 
@@ -56,6 +60,8 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     matches = partial(all_matches, previews(app.store), search, before=before, now=app.now(), redactor=Redactor(app.tasks))
     counted = not (options.searching or change.followers)
     rows, total = matches(), 0
+    if not options.as_json if options.dry_run else not options.yes:
+        _show_errors(app, search, before)
     if options.dry_run and change.followers:
         preview_followers(app, {row.id: row.state for row in rows}, options.as_json)
         return
@@ -146,6 +152,13 @@ def confirm(question: str) -> None:
         raise click.exceptions.Exit(1)
 
 
+def _show_errors(app: Rota, search: Search, before: str | None) -> None:
+    if states := [state for state in search.filter.states if state in (*WAITING, State.FAILED)]:
+        failing = replace(search, states=states, failing=True)
+        rows = all_matches(previews(app.store), failing, before=before, now=app.now(), redactor=Redactor(app.tasks))
+        print_errors(groups_among(app.store, rows))
+
+
 def _confirm_change(app: Rota, change: Change, jobs: str) -> None:
     confirm(f"{change.transition.capitalize()} {jobs} in {app.store.url}{', and drop their steps' * change.fresh}?")
 
@@ -167,7 +180,7 @@ def _described(search: Search) -> str:
     """Describe a search for the audit log. A fairness key may be a secret, so it is left out like the text of a search."""
     states = "awaiting-signal" if search.by_signal else ",".join(search.filter.states)
     named = {"state": states, "queue": search.queue, "task": search.task, "key": search.key, "signal": search.signal}
-    return describe_filters(named | {"q": search.query or search.fair})
+    return describe_filters(named | {"error_group": search.error_group, "q": search.query or search.fair})
 
 
 def _count(app: Rota, where: Where, before: str | None) -> dict[State, int]:

@@ -273,7 +273,11 @@ def _change(
     if ids:
         change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json)
         return
-    failing = [state for state in (*WAITING, State.FAILED) if filters["failing"] and state in TRANSITIONS[change.transition]]
+    # Like the buttons of a row of failures, a delete of a group spares the jobs that will still be retried.
+    is_deleted_group = filters["error_group"] and change.transition is Transition.DELETE and not filters["failing"]
+    unsuccessful = (State.FAILED,) if is_deleted_group else (*WAITING, State.FAILED)
+    by_failure = filters["failing"] or filters["error_group"]
+    failing = [state for state in unsuccessful if by_failure and state in TRANSITIONS[change.transition]]
     awaiting = [State.SCHEDULED] if filters["awaiting_signal"] or filters["signal"] else []
     states = filters["status"] or failing or awaiting or _DEFAULT_STATES[change.transition]
     filters["status"] = where(states, filters["queue"], filters["task"], filters["key"]).states

@@ -24,10 +24,10 @@ _ID_LENGTH = 36
 """Length of a full job id."""
 _NO_FILTERS: dict[str, Any] = {
     "status": (),
-    **dict.fromkeys(("queue", "task", "key", "search", "signal", "fair")),
+    **dict.fromkeys(("queue", "task", "key", "search", "signal", "fair", "error_group")),
     **dict.fromkeys(("failing", "awaiting_signal"), False),
 }
-_SEARCHED = ("search", "failing", "awaiting_signal", "signal", "fair")
+_SEARCHED = ("search", "failing", "awaiting_signal", "signal", "fair", "error_group")
 """The filters that `Store.find` cannot test."""
 
 
@@ -57,6 +57,7 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
                 click.option("--awaiting-signal", is_flag=True, help="Only jobs that wait for a signal."),
                 click.option("--signal", metavar="NAME", help="Only jobs that wait for the signal of this name."),
                 click.option("--fair", metavar="KEY", help="Only jobs with this fairness key."),
+                click.option("--error-group", metavar="ID", help="Only jobs with this error, from `rota jobs failures`."),
             ]
         ):
             command = option(command)
@@ -84,7 +85,7 @@ def given_filters(ctx: click.Context) -> dict[str, Any]:
         if (search := each.params.get("search")) is not None and not search.strip():  # it must not select every job
             raise click.UsageError("--search is empty: pass the text to search for")
         for option in each.command.params:
-            if option.name in ("queue", "task", "key", "signal", "fair") and each.params[option.name] == "":
+            if option.name in ("queue", "task", "key", "signal", "fair", "error_group") and each.params[option.name] == "":
                 raise click.UsageError(f"{option.opts[0]} is empty, which would select every job: pass a value, or omit it")
     own = _filters_of(ctx)
     inherited = {} if ctx.parent is None else _filters_of(ctx.parent)

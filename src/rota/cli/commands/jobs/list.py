@@ -34,6 +34,7 @@ from rota.admin.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
+from rota.cli.commands.jobs.failures import failures
 from rota.cli.commands.jobs.filters import filter_options, given_filters, needs_search, resolve_id, search_of
 from rota.cli.commands.jobs.logs import logs
 from rota.cli.commands.jobs.post import post
@@ -190,7 +191,7 @@ def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
     """
     filters = given_filters(ctx)
     chosen = {name: filters.pop(name) for name in ("queue", "task", "signal")}
-    if others := [name for name, value in filters.items() if value and name != "awaiting_signal"]:
+    if others := [name.replace("_", "-") for name, value in filters.items() if value and name != "awaiting_signal"]:
         raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
     app = open_existing_app(ctx)
     summary, now = all_waits(app.store).where(**chosen).summary(), current_time(app)
@@ -371,7 +372,11 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
             lines.append(f"{step.name}: gather of {_format_counts(step.jobs)}")
         elif step.listens and step.value is None:
             waits = "awaited" if step.until is None else f"awaited until {iso_timestamp(step.until)}"
-            lines.append(f"{step.name}: {step.kind if step.receives else 'signal or message'} {step.error or waits + expects}")
+            lines.append(
+                f"{step.name}: {step.kind if step.receives else 'signal or message'} {step.unanswered or waits + expects}"
+            )
+        elif step.cancelled:
+            lines.append(f"{step.name}: sleep cancelled")
         elif step.kind == "attempt":
             then = "" if step.until is None else f", retry at {iso_timestamp(step.until)}"
             lines.append(f"{step.name}: attempt {step.attempt} failed{then}: {step.error}")
@@ -440,6 +445,6 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
         echo(f"  {line}")
 
 
-for _command in (explain, logs, rehearse, stack, wait, signal, post):
+for _command in (explain, failures, logs, rehearse, stack, wait, signal, post):
     jobs.add_command(_command)
 change.add_to(jobs)

@@ -1,0 +1,76 @@
+"""`rota jobs failures`: counts the failed and retrying jobs by error."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from rota._utils.formats import plural
+from rota.admin.failures import FailureGroup, groups_among
+from rota.admin.search import all_matches
+from rota.cli.commands.jobs.filters import filter_options, given_filters, search_of
+from rota.cli.loader.options import app_or_url_options, open_existing_app
+from rota.cli.output.console import echo
+from rota.cli.output.json import write_json
+from rota.cli.output.tables import Column, name_column, write_table
+from rota.codec.text import one_line
+from rota.rules.error_groups import public_name
+from rota.stores.previews import previews
+from rota.tasks.redaction import Redactor
+
+_COLUMNS = (
+    Column("group"),
+    Column("failed", right=True),
+    Column("retrying", right=True),
+    name_column("task"),
+    Column("error", flexible=True),
+)
+_MAX_SUMMED = 10
+"""The most errors that a confirmation lists."""
+
+
+@click.command(short_help="Count the failed and retrying jobs by error.")
+@filter_options
+@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@app_or_url_options
+@click.pass_context
+def failures(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
+    """Count the jobs whose last attempt failed, by task and error, the largest group first.
+
+    Messages that differ only in their numbers and ids are one group. Pass its id to --error-group to list or change its jobs.
+
+    \b
+    Examples:
+      rota jobs failures
+      rota jobs failures --task shop.tasks.charge --json
+    """
+    search, app = search_of(given_filters(ctx) | {"failing": True}), open_existing_app(ctx)
+    groups = groups_among(app.store, all_matches(previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks)))
+    if as_json:
+        names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id")
+        write_json({"failures": [{name: getattr(group, name) for name in names} for group in groups]})
+    elif groups:
+        write_table(_COLUMNS, [_cells(group) for group in groups])
+    else:
+        echo("no matching job has failed")
+
+
+def print_errors(groups: Sequence[FailureGroup]) -> None:
+    """Print the errors of the jobs that a bulk change is about to reach, on stderr."""
+    for group in groups[:_MAX_SUMMED]:
+        echo(f"{plural(group.jobs)} of {group.task} (--error-group {group.id}): {_error(group)[:200]}", err=True)
+    if rest := groups[_MAX_SUMMED:]:
+        echo(f"{plural(sum(group.jobs for group in rest))} with {plural(len(rest), 'other error')}", err=True)
+
+
+def _cells(group: FailureGroup) -> dict[str, Any]:
+    counts = {"failed": str(group.jobs - group.retrying), "retrying": str(group.retrying)}
+    return {"group": group.id, "task": group.task, "error": _error(group)} | counts
+
+
+def _error(group: FailureGroup) -> str:
+    """A message may repeat its exception's type."""
+    message = group.message.removeprefix(f"{group.error_type}: ") if group.message != group.error_type else ""
+    return one_line(": ".join(filter(None, (public_name(group.error_type), message))))

@@ -1,0 +1,77 @@
+"""A signal's form follows the awaited type, and a limit's key is edited in its row."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+import pytest
+
+from dashboard.shop import client_of, elements, post, text
+from rota import Limit, current_job
+
+
+@dataclass
+class Review:
+    approved: bool
+    by: str
+    stars: int = 3
+    note: str | None = None
+
+
+def controls(response, tag):
+    return [(each["name"], each.get("value")) for name, each in elements(response) if name == tag and "name" in each]
+
+
+def hidden(response):
+    return {each["name"]: each["value"] for _, each in elements(response) if each.get("type") == "hidden"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "buttons", "entered", "value"),
+    [
+        (bool, ["true", "false"], {"value": "false"}, False),
+        (bool, ["true", "false"], {"value": "True"}, True),
+        (Literal["ship", "hold"] | None, ['"hold"', '"ship"', "null"], {"value": '"ship"'}, "ship"),
+        (str, [], {"text": 'a "b"'}, 'a "b"'),
+        (Review, [], {"value.approved": "true", "text.by": "7", "value.stars": "", "optional.note": ""}, Review(True, "7")),
+        (list[int], [], {"value": "[1]"}, [1]),
+    ],
+)
+@pytest.mark.parametrize(("method", "path"), [("receive", "/jobs/signal"), ("receive_next", "/jobs/post")])
+def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, value, method, path):
+    got, client = [], client_of(memory)
+    job = memory.task(name="ask")(lambda: got.append(getattr(current_job(), method)("answer", kind))).enqueue()
+    memory.drain()
+    form = client.get(f"{path}?id={job.id}")
+    assert [value for _, value in controls(form, "button")] == buttons
+    assert entered.keys() <= {name for tag in ("button", "input", "select") for name, _ in controls(form, tag)}
+    post(client, path, hidden(form) | entered)
+    memory.drain()
+    assert got == [value]
+
+
+def test_each_name_of_wait_any_is_offered_and_the_job_has_one_label(memory):
+    job, client = memory.task(name="cart")(lambda: current_job().wait_any("item", "checkout")).enqueue(), client_of(memory)
+    memory.drain()
+    page = client.get(f"/jobs/{job.id}")
+    for name in ("item", "checkout"):
+        assert f"name={name}" in client.get(f"/jobs/signal?id={job.id}").text
+        assert f"Send the signal {name}" in page.text
+    for path in (f"/jobs/{job.id}", "/workflows", f"/jobs/change?action=cancel&id={job.id}"):
+        shown = text(client.get(path))
+        assert [word in shown for word in ("Awaiting signal", "Waiting", "snoozed")] == [True, False, False]
+    assert "action=retry" not in client.get("/jobs?state=awaiting-signal").text
+    assert "only resets its age" in text(client.get("/jobs/change?action=retry&scope=all&state=scheduled"))
+
+
+@pytest.mark.parametrize("tenant", ["acme", "x" * 300])
+def test_a_key_is_edited_in_its_row(memory, tenant):
+    memory.task(name="sync", rate=Limit("1/h", key=lambda tenant: tenant, name="api"))(lambda tenant: None).enqueue(tenant)
+    memory.drain()
+    client = client_of(memory)
+    row = hidden(client.get("/limits"))
+    assert "Own size 5/h" in text(post(client, "/limits/override", row | {"size": "5/h"}))
+    assert len(memory.limits()) == 1
+    misspelt = text(post(client, "/limits/override", {"name": "api", "key": "Acme", "size": "9/h"}))
+    assert ('did you mean "acme"?' in misspelt) == (tenant == "acme")
