@@ -145,6 +145,7 @@ def test_explain_reports_why_a_job_is_not_running(shop: Shop, call: Call) -> Non
 def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
     told = call.json("jobs", "explain", shop.waiting.id)
     assert set(told) == {
+        "any_of",
         "id",
         "task",
         "queue",
