@@ -96,7 +96,7 @@ class Collector:
         self._bytes += len(job.args)
         self.call.costs.update(costs)
         self._costs.append(costs)
-        self.call.others.append(Attempt(job, self._task, item.worker))
+        self.call.others.append(item if job is item.job else Attempt(job, self._task, item.worker))
 
     def claim(self, store: Store, now: Micros | None, screen: Callable[[list[Claimed]], list[Claimed]] = list) -> None:
         """Claim items until the call is full or none is left. This also makes the group's next full batch due.
