@@ -5,15 +5,16 @@ import sqlite3
 from collections import namedtuple
 from contextlib import closing
 from dataclasses import dataclass
-from datetime import datetime
-from types import SimpleNamespace
+from datetime import date, datetime, timedelta
+from decimal import Decimal
 from typing import Literal
 
 import numpy as np
 import pytest
 from numpy.typing import NDArray
+from pydantic import BaseModel
 
-from rota import ArgumentsError, ConfigError, ResultNotKept, Rota, current_job
+from rota import ArgumentsError, ResultNotKept, Rota, current_job
 from rota.codec.cells import warn_once
 
 
@@ -24,38 +25,15 @@ class Order:
     paid: bool = False
 
 
-class Pandas:
-    """The part of a DataFrame that `map` uses."""
-
-    def __init__(self, columns, *rows, index=((None, ()),)):
-        self.columns, self._rows = columns, rows
-        self.index = SimpleNamespace(names=[name for name, _ in index], get_level_values=lambda level: index[level][1])
-
-    def itertuples(self, *, index, name):
-        return iter(self._rows)
-
-
-class Polars:
-    to_dict = None
-
-    def __init__(self, columns, *rows):
-        self.columns, self._rows = columns, rows
-
-    def iter_rows(self):
-        return iter(self._rows)
-
-
 def query():
     with closing(sqlite3.connect(":memory:")) as connection:
         connection.row_factory = sqlite3.Row
         return connection.execute("select 2 as count, 1 as order_id, 1 as paid union all select null, 2, null").fetchall()
 
 
-Row = namedtuple("Pandas", "Index count order_id paid")
+Row = namedtuple("Row", "count order_id paid")
 TABLES = {
-    "pandas": Pandas(["Order ID", "count", "paid"], (1, 2.0, True), (2, math.nan, np.float32("nan"))),
-    "polars": Polars(["order_id", "count", "paid"], (1, 2, True), (2, None, None)),
-    "itertuples": [Row(0, 2.0, 1, True), Row(1, math.nan, 2, None)],
+    "named tuples": [Row(2.0, 1, True), Row(math.nan, 2, np.float32("nan"))],
     "tuples": [(1, 2, True), (2, None)],
     "sqlite": query(),
     "text": [{"order_id": "1", "count": "2", "paid": "yes"}, {"order_id": "2", "count": "", "paid": ""}],
@@ -101,8 +79,6 @@ def test_a_row_that_does_not_fit_is_an_error(app):
     assert {type(each) for each in errors} == {ArgumentsError}
     for index, words in {0: "column 'colour'", 1: "is missing", 4: "several columns", 7: "in the row and in kwargs"}.items():
         assert words in str(errors[index])
-    with pytest.raises(ConfigError, match="several columns"):
-        ship.map(Pandas(["count", "count"]))
 
 
 def test_columns_with_missing_values_and_whole_rows(app):
@@ -116,37 +92,78 @@ def test_columns_with_missing_values_and_whole_rows(app):
 
     assert list(pair.map(np.array([1, math.nan]), ["s", None])) == ["1 s", "None None"]
     assert list(pair.map([{"count": 1, "size": None}])) == ["1 None"]
-    assert list(whole.map(Pandas(["a", "b"], (1, 2), (math.nan, 2)))) == [{"a": 1, "b": 2}, {"a": None, "b": 2}]
-    others = app.task(name="others", keep_result=True)(lambda a, b, **more: more)
-    assert list(others.map(Pandas(["a", "b", "A"], (1, 2, math.nan)))) == [{"A": None}]
     assert list(whole.map([(1, 2), (1, math.nan)])) == [[1, 2], [1, None]]
 
 
-def test_the_named_levels_of_an_index_are_columns(app):
-    @app.task(keep_result=True)
-    def bill(order_id: int, currency: str = "EUR") -> str:
-        return f"{order_id} {currency}"
-
-    index = [(None, [7, 8]), ("currency", ["USD", "CHF"]), ("order_id", [1, 2])]
-    assert list(bill.map(Pandas(["order_id"], (1,), (2,), index=index))) == ["1 USD", "2 CHF"]
-
-
-def test_columns_fill_unannotated_parameters_in_any_spelling(app, caplog):
+def test_a_dict_in_another_spelling_is_passed_whole(app, caplog):
     bill = app.task(name="bill", keep_result=True)(lambda order_id, currency="EUR": [order_id, currency])
-    assert list(bill.map(Pandas(["Order ID", "Currency"], (1, "USD")))) == [[1, "USD"]]
     assert list(bill.map([{"Order ID": 1}])) == [[{"Order ID": 1}, "EUR"]]
     assert "whole as the argument order_id" in caplog.text
 
 
-def test_a_time_with_nanoseconds_is_refused_for_them(app):
-    class Timestamp(datetime):
-        nanosecond = 789
+def echo(app, kind):
+    def show(due) -> str:
+        return repr(due)
 
-    @app.task
-    def remind(at: datetime) -> None: ...
+    show.__annotations__["due"] = kind
+    return app.task(name="show", keep_result=True)(show)
 
-    with pytest.raises(ArgumentsError, match="has nanoseconds"):
-        next(remind.map([Timestamp(2030, 1, 1)]))
+
+@pytest.mark.parametrize(
+    ("kind", "cell", "expected"),
+    [
+        (date, datetime.fromisoformat("2031-05-06"), date(2031, 5, 6)),
+        (date | None, np.datetime64("2031-05-06", "ns"), date(2031, 5, 6)),
+        (date | None, np.datetime64("NaT", "ns"), None),
+        (datetime, date(2031, 5, 6), datetime.fromisoformat("2031-05-06")),
+        (timedelta, np.timedelta64(90, "s"), timedelta(seconds=90)),
+        (int, Decimal("2.000"), 2),
+        (float, Decimal("1.234"), 1.234),
+        (Decimal, 1.234, Decimal("1.234")),
+        (Decimal, 5, Decimal(5)),
+        (bool, 1.0, True),
+        (Literal[1, 2], 2.0, 2),
+    ],
+)
+def test_numbers_and_dates_are_converted_like_their_text(app, kind, cell, expected):
+    assert list(echo(app, kind).map([cell, {"due": cell}])) == [repr(expected)] * 2
+
+
+@pytest.mark.parametrize(
+    ("kind", "cell", "words"),
+    [
+        (date, datetime.fromisoformat("2031-05-06 09:00"), "has a time of day"),
+        (date, 20310506, "is an int, but the annotation is date"),
+        (int, Decimal("19.90"), "is not a whole number"),
+        (int, True, "is a bool"),
+        (int, 2.0**53, "is a float whose last digits"),
+        (Decimal, 0.1 + 0.2, "is a float whose last digits"),
+        (Decimal, math.inf, "is not a finite number"),
+        (str, 1234, "is a number, which may have lost leading zeros"),
+        (timedelta, 5, "is an int"),
+        (timedelta, np.timedelta64(1, "ns"), "is a timedelta64"),
+    ],
+)
+def test_a_refusal_names_the_column_and_the_value(app, kind, cell, words):
+    [error] = echo(app, kind).map([{"Due": cell}], return_exceptions=True)
+    assert f"Due: {cell!r} {words}" in str(error)
+
+
+def test_enqueue_converts_nothing_and_names_the_value(app):
+    with pytest.raises(ArgumentsError, match=r"due: Decimal\('2'\) is a Decimal, but the annotation is int"):
+        echo(app, int).enqueue(Decimal(2))
+
+
+def test_a_model_keeps_its_own_conversions(app):
+    class Visit(BaseModel):
+        at: datetime
+        room: Literal[1, 2]
+
+    @app.task(keep_result=True)
+    def note(visit: Visit) -> str:
+        return f"{visit.at.year} {visit.room}"
+
+    assert list(note.map([{"at": 0, "room": 1}, {"at": 0, "room": Decimal(2)}])) == ["1970 1", "1970 2"]
 
 
 def test_results_name_their_items(app):
@@ -165,8 +182,6 @@ def test_a_default_types_an_unannotated_parameter_and_doubt_is_logged(app, caplo
     assert ("urgent has no annotation" in caplog.text, "whole" in caplog.text) == (True, False)
     assert [each[0] for each in send.map([row | {"id": 1}] * 2)] == [row | {"id": 1}] * 2
     assert caplog.text.count("whole as the argument email") == 1
-    with pytest.raises(ArgumentsError, match="'id'"):
-        next(send.map(Pandas(["email", "id"], ("a", 1))))
     assert (next(send.map([("a", 2)]))[0], caplog.text.count("whole as")) == (["a", 2], 2)
 
 

@@ -1,4 +1,4 @@
-"""Turns the text of a table's cell into the value of a parameter, by its annotation. What is ambiguous is refused."""
+"""Turns a cell of a file or a DataFrame into the value of a parameter, by its annotation. What is ambiguous is refused."""
 
 from __future__ import annotations
 
@@ -19,16 +19,18 @@ from msgspec import Raw, Struct
 from rota._utils.durations import parse_duration
 from rota._utils.text import parse_bool
 from rota.codec.cell_numbers import Numbers
+from rota.codec.cell_objects import cell_text, plain_cell
 from rota.codec.cell_times import Times, read_time
 from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.base import Native
 from rota.codec.converters.build import converter_for
+from rota.codec.converters.converter import Converter
 from rota.codec.registry import REGISTERED
 from rota.codec.row_fields import Field, parameter_field
 from rota.codec.signature import Signature
 from rota.codec.subclasses import as_builtin
 from rota.codec.typed_json import RefusedJson, check_typed
-from rota.codec.values import brief
+from rota.codec.values import brief, describe_type
 from rota.errors import ArgumentsError
 
 log = logging.getLogger("rota")
@@ -45,6 +47,8 @@ OMIT: Final = _Omit.OMIT
 
 _TEXT = (str, Any, object)
 _PRECEDENCE = (int, Decimal, float, bool, date, datetime, time, timedelta, UUID)
+_DATES = (date, datetime)
+_NUMBERS = (int, Decimal, float)
 _NULLS = frozenset({"null", "none", "na", "n/a", "\\n"})
 _LETTERS = {"t": True, "y": True, "f": False, "n": False}
 _AWARE = {"AwareDatetime": True, "NaiveDatetime": False}
@@ -147,15 +151,38 @@ class CellType:
             return value if self._takes_strings else self.read(value)
         if value is None and self._has_default and not (self._unannotated or self._takes_none):
             return OMIT
-        return self.read_number(value)
+        return self._read_number(value)
 
-    def read_number(self, value: Any) -> Any:
+    def _read_number(self, value: Any) -> Any:
         """Restore the integers that pandas has made floats beside missing values, and the booleans that SQLite stores."""
         number = as_builtin(value)
         if self._members == [int] and type(number) is float and number.is_integer() and abs(number) < 2**53:
             return int(number)
         is_flag = self._members == [bool] and not self._unannotated
         return bool(number) if is_flag and type(number) is int and number in (0, 1) else value
+
+    def convert(self, value: Any) -> Any:
+        """Return a Python object as the annotated type. A number or a date of another type is read as its text in a file is.
+
+        A value that fits is returned as it is, and so is any value for a type other than a scalar or a choice.
+        """
+        value = self._read_number(value)
+        if value is OMIT or not self._is_scalar or self._fits(value):
+            return value
+        if value is None:
+            return self.missing()
+        if self._fits(plain := plain_cell(value)):
+            return plain
+        reason = f"is {describe_type(value)}, but the annotation is {name_of(self._kind)}: convert it, or change the annotation"
+        if type(plain) in _NUMBERS and self._text:
+            reason = "is a number, which may have lost leading zeros, but the annotation is str: load the column as text"
+        for member, read in self._exact_readers:
+            if isinstance(plain, date) if member in _DATES else type(plain) in _NUMBERS:
+                try:
+                    return read(cell_text(plain))
+                except ValueError as error:
+                    reason = str(error)
+        raise ArgumentsError(f"{brief(value)} {reason}")
 
     def missing(self) -> Any:
         """Return the value for a cell that is marked as missing, as by `\\N` or NaN."""
@@ -169,6 +196,29 @@ class CellType:
     def takes_text(self) -> bool:
         """Whether `read` returns a cell as it is."""
         return self._text
+
+    def _fits(self, value: Any) -> bool:
+        with suppress(ArgumentsError):
+            self._converter.dump(value, "value")
+            return True
+        return False
+
+    @cached_property
+    def _converter(self) -> Converter:
+        return converter_for(self._kind, "the parameter", optional=True) or Native(self._kind)
+
+    @cached_property
+    def _is_scalar(self) -> bool:
+        """Whether the annotation has only scalars and choices. With constraints, the codec's error names them."""
+        is_constrained = any(get_origin(each) is Annotated for each in (self._kind, *get_args(self._kind)))
+        is_plain = all(each is str or _rank(each) < len(_PRECEDENCE) for each in self._members)
+        return is_plain and not (self._unannotated or self._registered or is_constrained)
+
+    @cached_property
+    def _exact_readers(self) -> list[tuple[Any, Read]]:
+        """The readers for the text of a number or a date. A number is no `timedelta`, because its unit is unknown."""
+        members = [each for each in self._members if each not in (str, time, timedelta, UUID)]
+        return [(each, _reader(each, Spelling(), Numbers("."))) for each in members]
 
     @cached_property
     def _takes_none(self) -> bool:

@@ -15,7 +15,7 @@ from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
 from rota.codec.converters.arrays import arrays_as_lists
-from rota.codec.converters.base import ANY, Native, to_raw
+from rota.codec.converters.base import ANY, Native, is_stored_as_text, to_raw
 from rota.codec.converters.converter import Converter
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
@@ -352,6 +352,8 @@ class Signature:
         if decode_error is not None:
             for name, value in _arguments(schema, filled):
                 check_finite(value, f"{self._name}: {name}")
+                if is_stored_as_text(value) and name not in schema.converters:
+                    Native(schema.types[name]).dump(value, f"{self._name}: {name}")
             raise self._mismatch_error(schema, payload, decode_error) from user_cause(decode_error)
         assert decoded is not None
         got = astuple(decoded)

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import logging
-import math
 import sys
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import cache, cached_property, lru_cache
 from inspect import Parameter
 from typing import Any
 
 from rota.codec import Signature
 from rota.codec.cell_numbers import Numbers
+from rota.codec.cell_objects import is_missing
 from rota.codec.cells import OMIT, CellType, Spelling
 from rota.codec.row_fields import Field, Record, field_named, parameter_field, record_of
-from rota.codec.subclasses import as_builtin
-from rota.codec.values import brief
+from rota.codec.values import brief, is_model
 from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.tasks.calls import by_name
@@ -55,7 +55,7 @@ class RowCalls:
             job = self._whole(item[0], row)
         except ArgumentsError:
             if row is None and unclear and self._needs_only(unclear):  # like the tuples that have no missing value
-                return self._job((tuple(None if _is_missing(each) else each for each in item[0]),), {})
+                return self._job((tuple(None if is_missing(each) else each for each in item[0]),), {})
             if row is None:
                 return self._for_tuple(item[0])
             if self._record is not None or self._named_by(tuple(row)):
@@ -68,8 +68,20 @@ class RowCalls:
     def for_row(self, row: Mapping[str, Any]) -> NewJob:
         """Values are read like the cells of a file, because a `DictReader` gives only text and pandas has no `None`."""
         record, names = self._plan(tuple(by_name(row)))
-        pairs = zip(names, row.values(), strict=True)
-        values = _given({name: self._read(name, record, cell, CellType.read_value) for name, cell in pairs})
+        columns = dict(zip(names, row, strict=True))
+        cells = {name: self._read(name, column, record, row[column], CellType.read_value) for name, column in columns.items()}
+        with suppress(ArgumentsError):  # a record's own code may convert the values, so it sees them unchanged first
+            return self._job_of(record, cells)
+        for name, column in columns.items():
+            try:
+                cells[name] = self._read(name, column, record, cells[name], CellType.convert)
+            except ArgumentsError:
+                if not (record and is_model(record.cls)):  # Pydantic accepts more, and names what it refuses
+                    raise
+        return self._job_of(record, cells)
+
+    def _job_of(self, record: Record | None, cells: dict[str, Any]) -> NewJob:
+        values = {name: value for name, value in cells.items() if value is not OMIT}
         return self._job((), record.arguments(values) if record else values)
 
     def _fills(self, first: str, row: Mapping[str, Any]) -> bool:
@@ -85,9 +97,9 @@ class RowCalls:
         try:
             return self._job((item,), {})
         except ArgumentsError:
-            if row is None or not (isinstance(row, TableRow) or any(map(_is_missing, row.values()))):
+            if row is None or not (isinstance(row, TableRow) or any(map(is_missing, row.values()))):
                 raise
-        return self._job(({key: None if _is_missing(value) else value for key, value in row.items()},), {})
+        return self._job(({key: None if is_missing(value) else value for key, value in row.items()},), {})
 
     def _check_whole(self, first: str, item: Mapping[str, Any] | tuple[Any, ...]) -> None:
         """Refuse or report an item that an unannotated parameter takes whole, if it could also be a row."""
@@ -110,22 +122,24 @@ class RowCalls:
         return self.for_row(dict(zip(names, values, strict=False)))
 
     def _for_values(self, values: tuple[Any, ...]) -> NewJob:
-        """Pass a value to each parameter. Only what they refuse is read as a column of numbers with missing values."""
+        """Pass a value to each parameter. Only what they refuse is converted, and text is never parsed."""
         try:
             return self._job(values, {})
         except ArgumentsError:
             if len(names := self._positional_names(len(values))) < len(values):
                 raise
-        read = {name: self._read(name, None, value, CellType.read_number) for name, value in zip(names, values, strict=True)}
-        return self._job((), _given(read))
+        pairs = zip(names, values, strict=True)
+        return self._job_of(None, {name: self._read(name, name, None, value, CellType.convert) for name, value in pairs})
 
-    def _read(self, name: str, record: Record | None, value: Any, read: Callable[[CellType, Any], Any]) -> Any:
+    def _read(self, name: str, column: str, record: Record | None, value: Any, read: Callable[[CellType, Any], Any]) -> Any:
         if (kind := self._cell_type(name, record is not None)) is None:
-            return None if _is_missing(value) else value
+            return None if is_missing(value) else value
         try:
-            return kind.missing() if _is_missing(value) else read(kind, value)
+            return kind.missing() if is_missing(value) else read(kind, value)
         except ArgumentsError as error:
-            raise ArgumentsError(f"{name}: {error}. In Python, convert the value yourself") from None
+            parsed_text = read is CellType.read_value and isinstance(value, str)  # its errors name the options for files
+            advice = ". In Python, convert the value yourself" if parsed_text else ""
+            raise ArgumentsError(f"{column}: {error}{advice}") from None
 
     def _job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         if both := self._constants.keys() & kwargs.keys():
@@ -170,10 +184,6 @@ class RowCalls:
         return record_of({name: field for name, field in self._fields.items() if name not in self._constants})
 
 
-def _given(values: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in values.items() if value is not OMIT}
-
-
 def _as_row(item: Any) -> Mapping[str, Any] | None:
     """Return an item whose values have names as a mapping."""
     if isinstance(item, Mapping):
@@ -189,12 +199,3 @@ def _as_row(item: Any) -> Mapping[str, Any] | None:
     if type(item).__name__ == "Pandas":  # `itertuples` adds it
         row.pop("Index", None)
     return row
-
-
-def _is_missing(value: Any) -> bool:
-    """Return whether this is one of pandas' marks for a missing value."""
-    if type(value) is str or type(value) is int:
-        return False
-    if (pandas := sys.modules.get("pandas")) is not None and (value is pandas.NA or value is pandas.NaT):
-        return True
-    return isinstance(number := as_builtin(value), float) and math.isnan(number)

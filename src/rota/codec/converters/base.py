@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import date, time, timedelta
+from decimal import Decimal
 from typing import TYPE_CHECKING, Any
+from uuid import UUID
 
 from msgspec import Raw
 from msgspec.json import Decoder
 
+from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.converter import Converter, check_instance
 from rota.codec.json_values import decode_hook, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch
@@ -37,6 +41,9 @@ class Native(Converter):
             decoded = self.load(raw, path)
         except ArgumentsError:
             check_finite(value, path)
+            if is_stored_as_text(value) and not self._is_annotated_with(type(as_builtin(value))):
+                problem = f"{brief(value)} is {describe_type(value)}, but the annotation is {name_of(self._kind)}"
+                raise ArgumentsError(f"{path}: {problem}; {self._advice}") from None
             raise
         if loss := find_loss(value, decoded, path, annotated=self._annotated):
             raise roundtrip_error(loss)
@@ -51,6 +58,9 @@ class Native(Converter):
 
     def json_schema(self, schemas: Schemas) -> Schema:
         return schemas.native(self._kind)
+
+    def _is_annotated_with(self, cls: type) -> bool:
+        return any(unwrap(each) is cls for each in members_of(self._kind))
 
 
 class Unsupported(Converter):
@@ -149,6 +159,11 @@ class Subclass(Converter):
 
 
 ANY = Native(Any)
+
+
+def is_stored_as_text(value: object) -> bool:
+    """Return whether a decoder's error would call this value a `str`, although the caller passed none."""
+    return isinstance(value, (Decimal, date, time, timedelta, UUID, bytes))
 
 
 def to_raw(value: object, path: str) -> Raw:
