@@ -62,7 +62,7 @@ def test_an_unknown_task_is_critical_once_a_job_is_due_within_an_hour(app: Rota,
         (119, ["nightly"], ["warning"]),
         (120, ["nightly"], ["critical"]),
         pytest.param(120, [], ["critical"], id="without the app"),
-        pytest.param(120, ["hourly"], ["warning"], id="removed from the app"),
+        pytest.param(120, ["hourly"], ["warning", "warning"], id="removed from the app"),
     ],
 )
 def test_a_declared_schedule_is_critical_after_two_minutes(late: int, declared: list[str], expected: list[str]) -> None:

@@ -75,13 +75,12 @@ def test_all_is_well_while_a_worker_serves_what_waits(clocked: Rota) -> None:
 
 def test_jobs_of_a_worker_whose_lease_ran_out_are_reported(clocked: Rota, clock: Clock) -> None:
     clocked.send("t")
-    claimed(clocked, seconds=30)
+    worker, _ = claimed(clocked, seconds=30)
     joined(clocked, seconds=10)  # it holds nothing, so nothing of its is late
     assert troubles(clocked) == {}
     clock.forward(32)
-    assert clocked.check() == [
-        Problem(ProblemKind.LEASE, "leases expired and no worker has rescued their jobs: w (2 s ago); start a worker", 1)
-    ]
+    text = "the lease of worker w expired 2 s ago, and no worker has rescued its jobs: start a worker"
+    assert clocked.check() == [Problem(ProblemKind.LEASE, text, 1, subject=worker)]
 
 
 def test_running_jobs_of_live_workers_are_not_taken_for_late_ones(clocked: Rota, clock: Clock) -> None:

@@ -51,7 +51,8 @@ class Service:
 
     def reply(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:
         response = requests.Response()
-        response.status_code, response._content = 200 if self.accepts else 500, json.dumps({"requestId": "r1"}).encode()
+        response.status_code = 200 if self.accepts else 500
+        response._content = json.dumps({"requestId": "r1", "id": 1}).encode()
         if self.accepts:
             self.accepts -= 1
             self.requests.append(f"{request.url} {request.body.decode() if isinstance(request.body, bytes) else request.body}")
@@ -136,12 +137,15 @@ def test_an_outage_has_its_task_in_the_title_and_the_highest_priority(
         (f"{OPSGENIE}?action=new", 0),
         ("splunk://routing@key?action=critical", 0),
         ("github://token@shop/ops/issues/7", 2),
+        ("vikunja://tk_token@127.0.0.1/#5", 0),
+        ("vikunja://tk_token@127.0.0.1/42", 2),
     ],
 )
 def test_a_service_that_cannot_resolve_an_incident_gets_no_second_one(service: Service, url: str, ends: int) -> None:
     for failing in (("pay",), ("mail",), ()):
         service.round(url, *failing)
-    assert [sum(word in request for request in service.requests) for word in ("CRITICAL failing", "RESOLVED")] == [2, ends]
+    texts = [request.replace("&nbsp;", " ") for request in service.requests]
+    assert [sum(word in text for text in texts) for word in ("CRITICAL failing", "RESOLVED")] == [2, ends]
 
 
 def test_the_test_message_reaches_a_pager_that_drops_notices(service: Service) -> None:

@@ -421,6 +421,43 @@ def jobs_poll(site: Site, attempts: int) -> None:
     site.run(8)
 
 
+def jobs_stop_coming(site: Site, then: Callable[[Rota], object], *, retry: object = False, **app: Any) -> None:
+    """Most jobs fail, but the last one succeeds."""
+    work = site.start(app=app, retry=retry)
+    site.run(4, jobs(work, 2, 8))
+    site.run(8)
+    site.run(3 * HOUR, step=HOUR)
+    site.run(1, lambda: then(site.app))
+    site.run(2)
+
+
+def second_schedule_is_overdue(site: Site, *, stored: bool = False) -> None:
+    work = site.start()
+    other = site.app.task(name="other")(lambda: None) if stored else work
+    for task, cron in ((work, Cron("1 * * * *", name="orders")), (other, Cron("11 * * * *", name="users"))):
+        (task.save_schedule if stored else task.schedule)(cron)
+    site.app.drain()
+    site.worker(("work", "orders"), ("work", "users"))
+    site.run(16, drains=False)
+    site.app.pause_schedule(work, "orders")
+    site.run(3, drains=False)
+
+
+def stored_schedule_loses_its_worker(site: Site) -> None:
+    site.start().save_schedule("1 * * * *")
+    site.max_wait["default"] = "30m"
+    site.worker(minutes=6)
+    site.run(12, drains=False)
+    site.run(3)
+
+
+def second_lease_expires(site: Site) -> None:
+    jobs(site.start(timeout="1h"), 2)()
+    for minutes in (1, 5):
+        claimed(site.app, minutes * 60)
+    site.run(9, drains=False)
+
+
 def change_failed(action: str) -> Callable[[Rota], object]:
     return lambda app: app.change_all(action, where("failed"))
 
@@ -431,6 +468,8 @@ UNKNOWN, UNSERVED = "critical: unknown-task", "critical: unserved-queue"
 STOPPED, RUNS = "critical: stopped-schedule", "resolved: stopped-schedule"
 PRUNED = {"keep_succeeded": 0}
 AFTER_PRUNING = [(FAILING, 3), (WORKS, 40 * DAY + 6)]
+AFTER_IDLING = [(FAILING, 3), (WORKS, 3 * HOUR + 15)]
+TWO_SCHEDULES = [(SCHEDULE, 5), (SCHEDULE, 15), ("resolved: schedule", 19)]
 LOCK = TransferLock("move", "here", "there", 0, leaving=True)
 
 SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
@@ -516,6 +555,23 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
         two_sequences_halt,
         [("critical: sequence", 3), ("critical: sequence", 7), ("resolved: sequence", 11)],
     ),
+    "most jobs fail, and no more come until one succeeds": (
+        partial(jobs_stop_coming, then=lambda app: app.send("work")),
+        AFTER_IDLING,
+    ),
+    "... and the failed ones are not kept": (
+        partial(jobs_stop_coming, then=lambda app: app.send("work"), keep_failed=0),
+        AFTER_IDLING,
+    ),
+    "... or await a retry": (partial(jobs_stop_coming, then=lambda app: app.send("work"), retry="1d"), AFTER_IDLING),
+    "... until the failed ones are deleted": (partial(jobs_stop_coming, then=change_failed("delete")), AFTER_IDLING),
+    "a second schedule is overdue": (second_schedule_is_overdue, TWO_SCHEDULES),
+    "... and both are stored": (partial(second_schedule_is_overdue, stored=True), TWO_SCHEDULES),
+    "a stored schedule is overdue, and its last worker stops": (
+        stored_schedule_loses_its_worker,
+        [(SCHEDULE, 5), ("resolved: schedule", 15)],
+    ),
+    "a second worker's lease expires": (second_lease_expires, [("critical: lease", 4), ("critical: lease", 7)]),
     "three jobs poll until their attempts run out": (partial(jobs_poll, attempts=4), [(FAILING, 6)]),
     "three jobs poll": (partial(jobs_poll, attempts=20), []),
     "a burst ends soon after its limit": (partial(mail_waits, ahead=36), []),

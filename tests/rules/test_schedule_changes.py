@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from rota import ConfigError, Cron
 from rota._utils.clock import SECOND
 from rota.model import NewJob, ScheduleRecords
-from rota.rules.schedule_changes import ScheduleForm, add, delete, edit, purge
+from rota.rules.schedule_changes import ScheduleForm, add, delete, edit, pause, purge
 from rota.rules.schedule_options import inherited
 from rota.rules.schedules import new_schedule
 
@@ -66,3 +66,10 @@ def test_a_change_that_contradicts_the_records_is_refused(change, message):
 
 def test_a_stored_and_a_declared_schedule_of_one_name_are_deleted_separately():
     assert (delete("report", "nightly", NIGHTLY, BOTH, NOW), purge("report", "nightly", None, BOTH, NOW)) == (DECLARED, STORED)
+
+
+@pytest.mark.parametrize(("days", "missed"), [(0, 0), (3, 3)])
+def test_a_pause_counts_the_runs_that_were_due_as_missed_once(days, missed):
+    now = NOW + days * 86_400 * SECOND
+    found = pause("report", "nightly", None, pause("report", "nightly", None, BOTH, now), now)
+    assert (found.declared.missed, found.stored.state.missed) == (missed, missed)

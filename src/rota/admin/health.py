@@ -40,7 +40,7 @@ from rota.stores.shared.resumes import resume_times
 from rota.stores.shared.streaks import read_streaks
 from rota.tasks.schedules import ScheduleRegistry
 
-_MAX_DUE = 20
+MAX_DUE = 20
 """The most stored schedules that are examined for being overdue."""
 _MAX_COUNTED = 500
 """The most running jobs that are counted for each worker whose lease has expired."""
@@ -141,7 +141,7 @@ def check(
         declared,
         health.names,
         locked=locked,
-        stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, _MAX_DUE, now), *stored_samples(store)],
+        stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
         versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
         queues=queues,

@@ -43,7 +43,7 @@ _INCIDENT_KEYS = {
 """The plugins of services that keep incidents, and the attribute of each that identifies an incident."""
 _CLOSED_BY_ALIAS = {"NotifyJira": JIRA_API_LOOKUP, "NotifyOpsgenie": OPSGENIE_API_LOOKUP}
 """Their plugins close only what the same process opened, and otherwise report success without a request."""
-_NEVER_RESOLVED = ("NotifyBetterStack", "NotifyGitHub", "NotifySpike", "NotifyTaskade", "NotifyXMatters")
+_NEVER_RESOLVED = ("NotifyBetterStack", "NotifyGitHub", "NotifySpike", "NotifyTaskade", "NotifyVikunja", "NotifyXMatters")
 """The plugins that open an incident, an issue or a task with every message, and cannot close one."""
 _RESOLVING_ACTIONS = ("map", "resolve", "recovery", "close", "delete")
 _PRIORITIES = {"failure": 1, "warning": 3}
@@ -185,7 +185,9 @@ def hide_library_logs() -> None:
 
 
 def _only_appends(service: object) -> bool:
-    """Return whether the URL names Better Stack's logs, or an existing issue of GitHub."""
+    """Return whether the URL names Better Stack's logs, an existing issue of GitHub, or only existing tasks of Vikunja."""
+    if type(service).__name__ == "NotifyVikunja":
+        return all(kind == "task" for kind, _ in cast("Any", service).targets)
     return getattr(service, "mode", None) == "logs" or getattr(service, "number", None) is not None
 
 

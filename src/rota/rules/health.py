@@ -32,7 +32,7 @@ from rota.model import (
 from rota.model.queries import VersionCount
 from rota.model.schedules import Declaration, ScheduleKey
 from rota.rules.pauses import ALL_QUEUES, describe_pause, is_paused, last_resume, pause_name, paused_task, resume_command
-from rota.rules.schedules import overdue
+from rota.rules.schedules import GRACE, overdue
 from rota.rules.stalls import Stall
 from rota.rules.versions import highest_version
 from rota.rules.wait_limits import STARTUP_GRACE, WaitLimits
@@ -468,15 +468,21 @@ def _join_names(names: Sequence[str]) -> str:
 def _expired_leases(
     expired: Sequence[WorkerRow], running: Mapping[str, int], live: Sequence[WorkerRow], now: Micros
 ) -> list[Problem]:
-    if not expired:
-        return []
-    names = _join_names(
-        [f"{worker.name} ({format_seconds(round((now - worker.lease_until) / SECOND))} ago)" for worker in expired]
-    )
-    jobs = sum(running[worker.id] for worker in expired)
-    text = f"leases expired and no worker has rescued their jobs: {names}; start a worker"
-    severity = Severity.of(outage=not live or any(now - worker.lease_until >= _RESCUE_GRACE for worker in expired))
-    return [Problem(ProblemKind.LEASE, text, jobs, severity=severity)]
+    return [
+        Problem(
+            ProblemKind.LEASE,
+            f"the lease of worker {worker.name} expired {_ago(worker.lease_until, now)}, and no worker has rescued its jobs: "
+            "start a worker",
+            running[worker.id],
+            severity=Severity.of(outage=not live or now - worker.lease_until >= _RESCUE_GRACE),
+            subject=worker.id,
+        )
+        for worker in expired
+    ]
+
+
+def _ago(time: Micros, now: Micros) -> str:
+    return f"{format_seconds(round((now - time) / SECOND))} ago"
 
 
 def _cannot_store(worker: WorkerRow) -> Problem:
@@ -600,72 +606,52 @@ def _overdue_schedules(
     limits: WaitLimits,
     now: Micros,
 ) -> list[Problem]:
-    """Report overdue and new schedules.
+    """Report each overdue or new schedule.
 
     If workers are alive, an undeclared schedule may have been removed and a new one may be about to start, so neither counts.
     """
     rows = {(row.task, row.name): row for row in schedules}
-    names = [
-        f"{row.name} of {row.task} (due {format_seconds(round((now - row.next_at) / SECOND))} ago)"
-        for key, row in rows.items()
-        if overdue(row, now) and (not live or key in declared)
-    ]
-    if not live:
-        names += [f"{name} of {task} (new)" for task, name in sorted(declared) if (task, name) not in rows]
-    text = f"no worker is running these schedules: {_join_names(names)}; start a worker that declares them, or see its log"
-    # Without the app's code, a schedule that was removed cannot be told from one that is missed.
-    missed = (key for key in rows if key in declared or not (live or declared))
-    severity = Severity.of(outage=any(now - rows[key].next_at >= limits.without_worker(queues.get(key, "")) for key in missed))
-    return [Problem(ProblemKind.SCHEDULE, text, severity=severity)] if names else []
+
+    def problem(task: str, name: str, state: str, *, outage: bool) -> Problem:
+        text = f"no worker is running schedule {name} of {task} ({state}): start a worker that declares it, or see its log"
+        return Problem(ProblemKind.SCHEDULE, text, task=task, severity=Severity.of(outage=outage), subject=name)
+
+    found = []
+    for key, row in rows.items():
+        if overdue(row, now) and (not live or key in declared):
+            # Without the app's code, a schedule that was removed cannot be told from one that is missed.
+            missed = (key in declared or not declared) and now - row.next_at >= limits.without_worker(queues.get(key, ""))
+            found.append(problem(*key, f"due {_ago(row.next_at, now)}", outage=missed))
+    return found + [problem(*key, "new", outage=False) for key in sorted(declared) if not live and key not in rows]
 
 
 def _unserved_schedules(
     stored: Sequence[StoredSchedule], live: Sequence[WorkerRow], limits: WaitLimits, now: Micros
 ) -> list[Problem]:
-    """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could."""
-    unserved: dict[tuple[str, str], str] = {}
-    late: dict[tuple[str, str], str] = {}
+    """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could.
+
+    There may be one for each customer, so those of a task and queue are one problem. Their names are the application's data,
+    such as an address, so the summary has none.
+    """
+    groups: dict[tuple[str, str], dict[str, Micros]] = {}
     for each in stored:
-        task, queue = each.job.task, each.job.queue
-        if not any(task in worker.tasks and worker.serves(queue) for worker in live):
-            unserved.setdefault((task, queue), f"{each.state.name} of {task} (queue {queue})")
-        elif overdue(each.state, now):
-            late[each.key] = (
-                f"{each.state.name} of {task} (due {format_seconds(round((now - each.state.next_at) / SECOND))} ago)"
-            )
-    # The name of a stored schedule is the application's data, such as a customer's address, so the summary has only tasks.
+        groups.setdefault((each.job.task, each.job.queue), {})[each.state.name] = each.state.next_at
     found = []
-    if unserved:
-        text = (
-            "no live worker can run the jobs of stored schedules {}: "
-            "start a worker that has the task and serves the queue, or delete the schedules"
-        )
-        missed = any(
-            (each.job.task, each.job.queue) in unserved and now - each.state.next_at >= limits.without_worker(each.job.queue)
-            for each in stored
-        )
+    for (task, queue), due in groups.items():
+        if not any(task in worker.tasks and worker.serves(queue) for worker in live):
+            start, names = "no live worker can run the jobs of stored schedules", f"such as {next(iter(due))} of {task}"
+            text, redacted = f"{start} {names} (queue {queue})", f"{start} of {task}"
+            remedy = ": start a worker that has the task and serves the queue, or delete the schedules"
+            limit = limits.without_worker(queue)
+        elif late := [f"{name} of {task} (due {_ago(at, now)})" for name, at in due.items() if now - at >= GRACE]:
+            start = "stored schedules are overdue:"
+            text, redacted = f"{start} {_join_names(late)}", f"{start} those of {task}"
+            remedy, limit = "; upgrade the workers, or see their logs", STARTUP_GRACE
+        else:
+            continue
+        severity = Severity.of(outage=now - min(due.values()) >= limit)
         found.append(
-            Problem(
-                ProblemKind.SCHEDULE,
-                text.format(f"such as {_join_names(list(unserved.values()))}"),
-                severity=Severity.of(outage=missed),
-                subject="stored-unserved",
-                redacted=text.format(f"of {_join_names(sorted({task for task, _ in unserved}))}"),
-            )
-        )
-    if late:
-        text = "stored schedules are overdue: {}; upgrade the workers, or see their logs"
-        tasks = _join_names(sorted({each.job.task for each in stored if each.key in late}))
-        names = _join_names(list(late.values()))
-        missed = any(each.key in late and now - each.state.next_at >= STARTUP_GRACE for each in stored)
-        found.append(
-            Problem(
-                ProblemKind.SCHEDULE,
-                text.format(names),
-                severity=Severity.of(outage=missed),
-                subject="stored-overdue",
-                redacted=text.format(f"those of {tasks}"),
-            )
+            Problem(ProblemKind.SCHEDULE, text + remedy, task=task, queue=queue, severity=severity, redacted=redacted + remedy)
         )
     return found
 

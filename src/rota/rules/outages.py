@@ -143,6 +143,14 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     )
 
 
+def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: Micros) -> bool:
+    """Return whether a task's jobs stopped coming while enough of them failed for a share. Time alone lowers a share."""
+    failures = [each.at for each in streak.failures if each.error_type != _ABANDON]
+    failures += [job.failed_at for job in retrying if job.task == streak.task and job.error_type != RETRY]
+    is_idle = now - streak.last_success >= _ONGOING
+    return is_idle and len(failures) >= _MIN_FAILURES and streak.last_success - max(failures) < _ONGOING
+
+
 def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | None:
     """Report an outage. Warn of retrying or newly failed jobs, unless nearly all recent attempts succeeded."""
     task, recent, outage = health.task, health.activity(RECENT), is_outage(health, usual)

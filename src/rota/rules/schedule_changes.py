@@ -24,7 +24,7 @@ from rota.rules.schedules import (
     differs,
     new_schedule,
     overdue,
-    paused,
+    paused_at,
     resumed,
     retimed,
 )
@@ -148,7 +148,7 @@ def pause(task: str, name: str, declared: Timing | None, found: ScheduleRecords,
     row, stored = found.declared, found.stored
     if row is None and declared is not None:
         row = new_schedule(task, declared, "", now)
-    return ScheduleRecords(row and paused(row), stored and replace(stored, state=paused(stored.state)))
+    return ScheduleRecords(row and paused_at(row, now), stored and replace(stored, state=paused_at(stored.state, now)))
 
 
 def resume(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:

@@ -136,6 +136,11 @@ def paused(row: ScheduleRow) -> ScheduleRow:
     return replace(row, next_at=NEVER, keep_until=NEVER)
 
 
+def paused_at(row: ScheduleRow, now: Micros) -> ScheduleRow:
+    """Return the schedule as an operator's pause leaves it: the runs that were due before the pause count as missed."""
+    return paused(replace(row, missed=row.missed + _due_runs(row, now)))
+
+
 def resumed(row: ScheduleRow, catch_up: Micros, now: Micros) -> ScheduleRow:
     """Return the schedule with its first run after now. The runs during the pause are neither enqueued nor missed."""
     if not row.paused:

@@ -28,6 +28,10 @@ class Evidence(Struct, frozen=True):
     """Whether a transfer has locked the store."""
     halted: Container[str]
     """Those of the alerts' jobs that still halt their sequence."""
+    overdue: Container[str]
+    """The tasks that have an overdue stored schedule."""
+    idle: Container[str]
+    """Those of the alerts' tasks that have had no job to show that their outage has ended."""
 
 
 def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
@@ -44,7 +48,13 @@ def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
             # Once the last worker has gone, one problem stands for all queues.
             return not live and any(not is_paused(each, evidence.paused) for each in due)
         case ProblemKind.SCHEDULE:
-            return not live and any(each.trouble is ProblemKind.SCHEDULE for each in evidence.problems)
+            found = {each.identity for each in evidence.problems if each.trouble is ProblemKind.SCHEDULE}
+            if not finding.task:  # saved by Rota 0.3, where one problem stood for all schedules
+                return bool(found)
+            # Once its last worker has gone, an overdue stored schedule is only a warning within its queue's limit.
+            return finding.identity in found and finding.task in evidence.overdue
+        case ProblemKind.FAILING if finding.task in evidence.idle:
+            return True
         case ProblemKind.WAITING:
             # A backlog that is about to end is only a warning, but its limit is still exceeded.
             return any(each.identity == finding.identity for each in evidence.problems)
