@@ -3,12 +3,12 @@
 import pytest
 from msgspec.structs import replace
 
-from rota import ConfigError, Cron
+from rota import ConfigError, Cron, Every
 from rota._utils.clock import SECOND
-from rota.model import NewJob, ScheduleRecords
+from rota.model import NEVER, NewJob, ScheduleRecords
 from rota.rules.schedule_changes import ScheduleForm, add, delete, edit, pause, purge
 from rota.rules.schedule_options import inherited
-from rota.rules.schedules import new_schedule
+from rota.rules.schedules import new_schedule, next_step, retimed
 
 NOW = 1_900_000_000 * SECOND
 NIGHTLY = Cron("0 3 * * *", zone="Europe/Berlin", name="nightly")
@@ -73,3 +73,15 @@ def test_a_pause_counts_the_runs_that_were_due_as_missed_once(days, missed):
     now = NOW + days * 86_400 * SECOND
     found = pause("report", "nightly", None, pause("report", "nightly", None, BOTH, now), now)
     assert (found.declared.missed, found.stored.state.missed) == (missed, missed)
+
+
+def test_a_new_start_before_the_last_run_repeats_no_run():
+    ran = next_step(new_schedule("report", Every("1d", start="2030-03-17T17:46:00Z"), "", NOW), 0, NOW).row
+    assert ran.last_at is not None
+    assert retimed(ran, Every("1d", start="2030-03-17T17:40:00Z"), "", NOW).next_at > NOW
+
+
+def test_a_schedule_is_kept_for_a_week_after_its_next_run_and_an_ended_one_for_ever():
+    active = DECLARED.declared
+    ended = new_schedule("report", Cron("@daily", until="2030-01-01T00:00Z"), "", NOW)
+    assert (active.keep_until - active.next_at, ended.keep_until) == (7 * 86_400 * SECOND, NEVER)
