@@ -72,7 +72,7 @@ def _module_of(function: Callable[..., Any]) -> str:
         return str(spec.name).removesuffix(".__main__")
     file = getattr(main, "__file__", None)
     if file is None:
-        return _notebook_name(main) or "__main__"
+        return _notebook_name(main) or _kernel_name() or "__main__"
     if function.__module__ == "__main__":
         _warn_if_ambiguous(Path(file))
     return Path(file).stem
@@ -85,6 +85,17 @@ def _notebook_name(main: object) -> str | None:
         return None
     stem = re.sub(r"\W+", "_", Path(path).stem)[:40]
     return f"{stem}_{zlib.crc32(os.fsencode(os.path.normcase(path))):08x}"
+
+
+def _kernel_name() -> str | None:
+    """Return a name for this IPython kernel. Its connection file is its own, and stays the same when it is restarted."""
+    module = sys.modules.get("ipykernel.kernelapp")
+    if module is None or not module.IPKernelApp.initialized():
+        return None
+    import socket  # most programs that enqueue do without it
+
+    place = f"{socket.gethostname()}:{module.IPKernelApp.instance().abs_connection_file}"
+    return f"kernel_{zlib.crc32(os.fsencode(place)):08x}"
 
 
 @cache

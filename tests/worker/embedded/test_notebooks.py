@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import pytest
@@ -19,8 +20,15 @@ CHECK = "assert {{job.wait(60).result() for job in [price.enqueue(1) for _ in ra
 
 @pytest.fixture
 def run(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> Iterator[Run]:
-    """Runs a cell, which must succeed, and returns the messages of its output."""
     monkeypatch.setenv("IPYTHONDIR", str(tmp_path_factory.mktemp("ipython")))
+    monkeypatch.delenv("JPY_SESSION_NAME", raising=False)
+    with kernel() as (cell, _):
+        yield cell
+
+
+@contextmanager
+def kernel() -> Iterator[tuple[Run, Callable[[], None]]]:
+    """Yield two functions: one runs a cell, which must succeed, and returns its messages. The other restarts the kernel."""
     manager, client = start_new_kernel(startup_timeout=120)
 
     def cell(code: str) -> list[dict[str, Any]]:
@@ -29,9 +37,15 @@ def run(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatc
         assert reply["status"] == "ok", "\n".join(reply["traceback"])
         return messages
 
-    yield cell
-    client.stop_channels()
-    manager.shutdown_kernel(now=True)
+    def restart() -> None:
+        manager.restart_kernel(now=True)
+        client.wait_for_ready(timeout=120)
+
+    try:
+        yield cell, restart
+    finally:
+        client.stop_channels()
+        manager.shutdown_kernel(now=True)
 
 
 @pytest.mark.all_stores
@@ -46,9 +60,20 @@ def test_cells_that_run_again(run: Run, store_url: str) -> None:
     run(TASK.format(3) + CHECK.format(3) + "assert first.alive")
     run(START + CHECK.format(3) + "assert first.alive")
     output = run(app + TASK.format(4) + "assert not (first.alive or worker.alive)\nWorker(app).start()\n" + CHECK.format(4))
-    assert "__main__.price was declared again" in "".join(message["content"].get("text", "") for message in output)
+    assert ".price was declared again" in "".join(message["content"].get("text", "") for message in output)
     run(app + TASK.format(5) + "await app.beside().astart()\n" + CHECK.format(5))
     run(app + TASK.format(6) + START + CHECK.format(6) + "assert mailer.alive")
+
+
+def test_a_kernel_without_a_path_keeps_its_jobs_to_itself_and_over_a_restart(run: Run, store_url: str) -> None:
+    app = APP.format(store_url)
+    run(app + TASK.format(2) + START)
+    with kernel() as (other, restart):
+        other(app + TASK.format(3) + "price.enqueue(5)")
+        run(CHECK.format(2))
+        restart()
+        other(app + TASK.format(3) + START + CHECK.format(3))
+        other("[job] = [job for job in app.jobs(limit=100) if '5' in job.row.args]\nassert job.wait(60).result() == 15")
 
 
 def test_map_displays_one_bar_and_updates_it(run: Run, store_url: str) -> None:
