@@ -89,7 +89,7 @@ class Activity:
     def may_call(self) -> bool:
         """Return whether a branch is busy, and does not merely queue for a semaphore that a branch blocked in Rota holds."""
         paused = self.paused.copy()
-        for task in (each for each in paused - self._entered.keys() if not is_thread(each)):
+        for task in (each for each in paused - self._entered.keys() if hasattr(each, "get_loop")):
             with suppress(RuntimeError):  # its loop is closed
                 cast(Any, task).get_loop().call_soon_threadsafe(self._note_entered, task, context=Context())
         held = [each for entered in list(self._entered.values()) for each in entered]
