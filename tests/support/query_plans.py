@@ -117,7 +117,7 @@ HOT: Mapping[str, Mapping[str, object]] = {
     "latest": {"state": "failed", "limit": 5},
     "delete_attempts": {"ids": IDS},
     "delete_finished": {"ids": IDS},
-    "delete_links": {"ids": IDS},
+    "delete_links": {"ids": IDS, "name": "x"},
     "end_new_links": {"ids": IDS},
     "keep_outcomes": {"ids": IDS},
     "keep_dropped_outcomes": {**BATCH, "entries": "{}"},

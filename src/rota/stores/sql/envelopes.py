@@ -10,6 +10,7 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
+from hashlib import sha256
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -65,6 +66,7 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     """`ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.post_steps`."""
     new, id_key = envelope.job, envelope.id_key
     yield from require_steps(ENVELOPES)
+    yield from _lock_steps((new.task, new.key or ""))
     if id_key is not None and (yield from lasting_keys.reserve_steps({(NO_TASK, id_key): new}, now)):
         return Delivery(Posted.DUPLICATE)
     # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
@@ -109,6 +111,7 @@ def _abandoned(rows: Sequence[Row]) -> list[_Abandoned]:
 def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[Undelivered]:
     """Settle the envelopes of one key."""
     run("brief_locks", {})
+    run_steps(run, _lock_steps(group[0].key))
     run_steps(run, _move_steps(group, None, now, may_lock=True))
     undelivered = []
     for each in group:
@@ -118,6 +121,13 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
             if envelope.id_key is not None and not each.is_stored:
                 run("delete_key", {"task": NO_TASK, "key": envelope.id_key, "job_id": envelope.job.id})
     return undelivered
+
+
+def _lock_steps(key: KeyName) -> Steps[None]:
+    """Without this, another could start a job with earlier messages, which ends and leaves them behind a later one."""
+    name = "lock " + sha256(as_json(key).encode(errors="surrogatepass")).hexdigest()
+    yield "lock_key", {"name": name}
+    yield "delete_kept", {"names": [name]}
 
 
 def _move_steps(group: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:

@@ -10,6 +10,13 @@ insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded')
 on conflict (job, name, n) do update set stage = excluded.stage
 
+-- name: lock_key
+-- Make those who deliver a key's messages take turns. Another insert of this row waits for the transaction, even after
+-- `delete_kept`. Advisory locks would run out in a transaction that posts to thousands of keys.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome)
+values ({no_job}, :name, 1, false, false, 'counted', 'succeeded')
+on conflict do nothing
+
 -- name: insert_message
 -- Append a message to a locked inbox. The link is pending until the job has been woken.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)

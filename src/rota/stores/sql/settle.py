@@ -162,7 +162,7 @@ def _open(run: Run, links: Sequence[NewLink]) -> int:
 def _delete_orphans(run: Run, jobs: set[str]) -> None:
     """Delete the links of those of these jobs that are gone. Such links were left only to cancel the job's children."""
     if jobs and (gone := jobs - {id for (id,) in run("existing_ids", {"ids": list(jobs)})}):
-        run("delete_links", {"ids": list(gone)})
+        run("delete_links", {"ids": list(gone), "name": _ENVELOPE})
 
 
 def one_by_one(send: Send) -> Run:

@@ -335,9 +335,8 @@ def prune(run: Run, params: Params, query: str = "prunable_ids") -> list[Micros]
 
 
 def _delete_finished(run: Run, ids: list[str]) -> None:
-    run("abandon_envelopes", {"ids": ids, "name": envelope_name("")})
-    for query in ("end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
-        run(query, {"ids": ids})
+    for query in ("abandon_envelopes", "end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
+        run(query, {"ids": ids, "name": envelope_name("")})
 
 
 def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micros | None, cause: Cause | None) -> None:

@@ -125,8 +125,9 @@ set stage = 'ended',
 where parent in :ids and stage || '' in ('new', 'open')
 
 -- name: delete_links
--- Delete the links of these finished jobs. An abandoned link is deleted once its parent has been cancelled.
-delete from rota_links where job in :ids and stage <> 'abandoned'
+-- Delete the links of these finished jobs. An abandoned link is deleted once its parent has been cancelled. A pending envelope,
+-- whose name ends in `:name`, may have been committed since the last statement, and stays for `promote`.
+delete from rota_links where job in :ids and stage <> 'abandoned' and not (stage = 'ended' and name like '%' || :name)
 
 -- name: abandon_children
 -- Make the deletion of these unfinished jobs cancel the children of their steps, which the trigger does for a cancelling job.

@@ -7,6 +7,7 @@ create or replace function rota_end_links() returns trigger language plpgsql
 set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $links$ declare
     ended record;
     inbox_lock constant text := chr(31) || 'posted' || chr(31) || '%' || chr(30);
+    envelope constant text := '%' || chr(31) || 'envelope' || chr(31) || '0';
     begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
     select state, reason, result into ended from ROTA_HISTORY where id = old.id;
@@ -16,7 +17,7 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
             outcome = coalesce(
                 ended.state, case when old.worker is not null and not old.cancelling then 'succeeded' else 'cancelled' end
             )
-        where job = old.id and name like '%' || chr(31) || 'envelope' || chr(31) || '0';
+        where job = old.id and name like envelope;
     end if;
     if old.awaited then
         update ROTA_LINKS
@@ -32,7 +33,9 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
         ));
     end if;
     if old.waits is not null and ended.state is null then
-        delete from ROTA_LINKS where job = old.id and stage <> 'abandoned' and name not like inbox_lock;
+        -- Each statement has its own snapshot, so a sender may have committed an envelope since the first.
+        delete from ROTA_LINKS
+        where job = old.id and stage <> 'abandoned' and name not like inbox_lock and not (stage = 'ended' and name like envelope);
         delete from ROTA_LINKS
         where ctid = any(array(select ctid from ROTA_LINKS where job = old.id and name like inbox_lock for update skip locked));
     elsif old.sequence is not null then
