@@ -53,7 +53,7 @@ def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fle
 
     workers = [fleet.worker() for _ in range(3)]
     eventually(lambda: len(app.workers()) == 3)
-    rng, start, quick = random.Random(), to_datetime(now()), app.named("quick")
+    rng, start, quick = random.Random(), to_datetime(now() - 2 * SECOND), app.named("quick")
     steady, changing = [f"steady {n}" for n in range(10)], [f"changing {n}" for n in range(10)]
     for name in steady + changing:
         quick.save_schedule(Every(1, start=start, name=name))

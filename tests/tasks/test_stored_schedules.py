@@ -351,7 +351,7 @@ def test_a_move_takes_stored_schedules_and_pauses_along(urls, clock):
 @pytest.mark.parametrize("how", ["schedule", "save_schedule"])
 @pytest.mark.parametrize(
     ("interval", "ago", "first", "missed"),
-    [("1w", 0, [0], 0), ("1w", 1, [-1], 0), ("1w", 120, [], 1), ("10min", 25, [-5], 2), ("1h", 24 * 60 + 30, [], 0)],
+    [("1w", 0, [0], 0), ("1w", 1, [-1], 0), ("1w", 120, [], 1), ("10min", 25, [], 3), ("1h", 24 * 60 + 30, [], 0)],
     ids=["now", "just passed", "too late", "several in time", "long ago"],
 )
 @pytest.mark.cases("sqlite|just passed")

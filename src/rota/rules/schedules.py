@@ -88,15 +88,18 @@ def next_step(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance | None
 
 
 def new_schedule(task: str, cron: Timing, worker: str, now: Micros) -> ScheduleRow:
-    """Return a schedule that starts now, or at its `start` if that has just passed. Its first run is then late like any other.
+    """Return a schedule that starts now. If its first run alone has passed, that run is late like any other.
 
-    A `start` that lies several runs back, and beyond `catch_up`, only sets the times of the runs to come.
+    Several past runs are never enqueued, because a schedule that was deleted and is saved again has had them. They count as
+    missed if the first is within `catch_up`. An older `start` only sets the times of the runs to come.
     """
     row = _starting_after(task, cron, worker, now)
     if (start := start_of(cron.expression)) is None or start > now:
         return row
     late = _advanced_to(row, cron.catch_up, start - 1)
-    return late if now - late.next_at <= max(cron.catch_up, GRACE) or _next_run(late, late.next_at) > now else row
+    if _next_run(late, late.next_at) > now:
+        return late
+    return replace(row, missed=_due_runs(late, now)) if now - late.next_at <= max(cron.catch_up, GRACE) else row
 
 
 def _starting_after(task: str, cron: Timing, worker: str, time: Micros) -> ScheduleRow:
@@ -117,7 +120,7 @@ def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros) -> Schedul
     start = start_of(cron.expression)
     starts_anew = start is not None and start != start_of(row.cron) and start > (row.last_at or 0)
     fresh = (new_schedule if starts_anew else _starting_after)(row.task, cron, worker, _restart_at(row, now))
-    fresh = replace(fresh, last_at=row.last_at, missed=row.missed + _due_runs(row, now), runs=row.runs)
+    fresh = replace(fresh, last_at=row.last_at, missed=fresh.missed + row.missed + _due_runs(row, now), runs=row.runs)
     return paused(fresh) if row.paused else fresh
 
 

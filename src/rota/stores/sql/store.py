@@ -807,7 +807,7 @@ class SqlStore:
 
     def seal(self, seal: TransferLock) -> None:
         self._database.acquire_transfer_lock(seal)
-        if seal.leaving:
+        if seal.leaving and not seal.done:
             envelopes.hand_over_for_transfer(self._database, seal.id)
 
     def unseal(self, seal: TransferLock) -> bool:
