@@ -325,11 +325,7 @@ _FASTEST = (
     _fast("flexiq", "postgres", "flexiq worker --app peer_flexiq:queue", _FLEXIQ, "flexiq[postgres]", slow=True),
     replace(
         _fast(
-            "pgqrs",
-            "postgres",
-            "",
-            "one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message",
-            slow=True,
+            "pgqrs", "postgres", "", "one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message"
         ),
         worker=("{bin}/python", "-c", "import peer_pgqrs; peer_pgqrs.work()"),
     ),

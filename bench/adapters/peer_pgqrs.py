@@ -41,7 +41,12 @@ def enqueue(n: int) -> None:
 def bulk(n: int) -> None:
     async def send(store: Any) -> None:
         producer = await store.producer(QUEUE)
-        await script.aall_at_once(lambda jobs: pgqrs.enqueue_batch(producer, [{}] * jobs), n)
+
+        async def fill(jobs: int) -> None:
+            for at in range(0, jobs, 1_000):
+                await pgqrs.enqueue_batch(producer, [{}] * min(1_000, jobs - at))
+
+        await script.aall_at_once(fill, n)
 
     connected(send)
 
