@@ -28,7 +28,7 @@ class Losers:
         self._is_cancelled: dict[str, bool] = {}
         """By stored name, whether the task cancelled the last call of a wait while the run went on."""
         self._watched: set[Call] = set()
-        """The waits for messages that are a whole asyncio task, so that only whoever awaits the task can get the message."""
+        """The waits for messages that are a whole asyncio task. Only code that awaits such a task can get its message."""
         self._overtaken: set[Call] = set()
         """Those of them that were being awaited when another call ended."""
 
