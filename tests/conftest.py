@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import gc
 import os
 import re
@@ -36,6 +37,21 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # So it is with a hang-up under nohup. Unlike the ignoring, a handler is not inherited by other programs.
 if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
     signal.signal(signal.SIGHUP, lambda *_: None)
+
+# Before Python 3.11.8, parsing fails if the garbage collector runs a finalizer that parses too. pytest parses each module that
+# it imports, and asyncio does when it logs the traceback of a task that an earlier test has left.
+if sys.version_info < (3, 11, 8):
+
+    def _parse_without_collecting(*args, _parse=ast.parse, **options):
+        was_enabled = gc.isenabled()
+        gc.disable()
+        try:
+            return _parse(*args, **options)
+        finally:
+            if was_enabled:
+                gc.enable()
+
+    ast.parse = _parse_without_collecting
 
 # A busy machine pauses an example for longer than Hypothesis allows by default.
 with suppress(ImportError):  # the environments of other libraries' versions lack it

@@ -16,6 +16,7 @@ from rota import ConfigError, Rota
 from rota._utils.ids import new_id
 from rota.dashboard import Dashboard
 from rota.dashboard.views import stores
+from rota.testing import Clock
 from support.fault_proxy import FaultProxy
 from support.stores import fresh_url, only_full
 from support.workers import eventually
@@ -27,7 +28,8 @@ OWN = {"Sec-Fetch-Site": "same-origin"}
 
 @pytest.fixture
 def apps(tmp_path):
-    with Rota("memory://") as orders, Rota("memory://") as events, Rota(f"sqlite:///{tmp_path}/typo.db") as lost:
+    clock = Clock()  # the rate of finished jobs depends on the time since their minute began
+    with Rota("memory://") as orders, Rota("memory://", clock=clock) as events, Rota(f"sqlite:///{tmp_path}/typo.db") as lost:
         yield {"orders": orders, "events": events, "lost": lost}
 
 
