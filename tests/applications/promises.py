@@ -75,6 +75,7 @@ class Record:
     heard: int = 0
     """The number of the last message that it got."""
     was_retried: bool = False
+    was_replaced: bool = False
     status: str = "scheduled"
     """As it was last listed."""
     ended: str | None = None
@@ -201,7 +202,8 @@ class Promises:
         self.check(not left, "a batch takes the items that wait", first, left)
         ancestors = [parent for job in jobs for parent in job.parents]
         others = [each for each in self.jobs.values() if each.task == first.task and each not in (*jobs, *ancestors)]
-        if all(each.status == "scheduled" and each.group for each in others):  # otherwise it may have been full once
+        # Otherwise it may have been full once, before an item ran or was cancelled, edited or debounced.
+        if all(each.status == "scheduled" and each.group and not each.was_replaced for each in others):
             ends = [job.ready + min(spec["wait"], (job.expiry - job.ready) / 2 if job.parents else NEVER) for job in jobs]
             self.check(self.now >= min(ends), "a batch that is not full waits", first)
 

@@ -310,6 +310,7 @@ class World:
         self.handles[n] = handle
         job = self.jobs.setdefault(handle.id, Record(task, ours=True, born=now, version=0, place=next(promises.places)))
         job.value, job.script, job.using = f"v{n}", list(script), using | own
+        job.was_replaced = handle.existed
         job.parents = [self.jobs[each.id] for each in parents]
         job.max_attempts = using.get("max_attempts", spec.get("max_attempts", 5))
         job.ready = job.earliest = min(now + using.get("delay", 0), job.born + using.get("max_delay", NEVER))

@@ -58,10 +58,13 @@ def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call |
     return "insert_item", {**rows.job_params(job, now), **terms}
 
 
-def start_calls(contexts: Iterable[str | None], now: Micros | None) -> list[Call]:
-    """Return the queries that start the full batches of the jobs with these contexts. Each returns the id that it queued."""
+def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
+    """Return the queries that start the full batches of the jobs with these contexts. Each returns the id that it queued.
+
+    That is `leader`, or by default the oldest item.
+    """
     groups = dict.fromkeys(map(group_in, contexts))
-    return [("start_full_batch", {**group_params(group, now), "job_id": None}) for group in groups if group and group.wait]
+    return [("start_full_batch", {**group_params(group, now), "job_id": leader}) for group in groups if group and group.wait]
 
 
 class NewItems:

@@ -36,6 +36,10 @@ def _item(group: Group = _GROUP, delay: Micros = 0, **options: Any) -> NewJob:
     return new(context=with_group(None, group), delay=delay + group.wait, **options)
 
 
+def _debounced(group: Group = _GROUP, delay: Micros = 0) -> NewJob:
+    return _item(group, delay, key="document", key_waiting=True, replace=True)
+
+
 def _take(store: ExtendedStore, worker: str, now: Micros = NOW, **fields: Any) -> list[Claimed]:
     request = ItemClaim(worker, "tests.task", _GROUP, (), "default", 0, now, 100, 1 << 20)
     return store.claim_items(replace(request, **fields), now)
@@ -136,6 +140,25 @@ class Batches:
         groups = [[_item(replace(_GROUP, id=id * 32)) for _ in range(count)] for id, count in (("a", 3), ("b", 2), ("c", 3))]
         put(store, *(item for items in groups for item in items))
         assert [[state(store, item.id) for item in items].count(State.QUEUED) for items in groups] == [1, 0, 1]
+
+    def test_a_debounced_call_starts_the_batch_that_it_fills(self, store: Store) -> None:
+        store, other = having(store, "claim_items"), replace(_GROUP, id="b" * 32)
+        put(store, _item(), _item(), _debounced(other))
+        put(store, _debounced(delay=MINUTE))
+        worker = join(store)
+        assert claim(store, worker) == []
+        put(store, _debounced())
+        [leader] = claim(store, worker)
+        assert len(_take(store, worker, own=(leader.id,))) == 2
+
+    def test_a_full_batch_starts_although_a_debounced_call_moves_its_leader(self, store: Store) -> None:
+        store, other = having(store, "claim_items"), replace(_GROUP, id="b" * 32)
+        put(store, moved := _debounced(), _item(), _item())
+        put(store, _item())
+        assert state(store, moved.id) == State.QUEUED
+        put(store, _debounced(other))
+        [leader] = claim(store, worker := join(store))
+        assert (len(_take(store, worker, own=(leader.id,))), state(store, moved.id)) == (2, State.SCHEDULED)
 
     def test_a_retried_item_does_not_fill_a_batch(self, store: Store) -> None:
         store = having(store, "claim_items")

@@ -23,7 +23,8 @@ function Batches.start_full(group, size, wait)
   local id = call('ZRANGE', key, 0, 0)[1]
   local job, leader = load(id), call('GET', Batches.leader_key(group))
   leader = leader and load(leader)
-  if not job or job[STATE] ~= 'scheduled' or job[CLAIM] > 0 or (leader and leader[STATE] == 'running') then return end
+  if leader and leader[STATE] == 'running' and leader[BATCH] == group then return end
+  if not job or job[STATE] ~= 'scheduled' or job[CLAIM] > 0 then return end
   if job[DUE] > now + Batches.wait_of(id, job) then return end
   unindex_job(id, job)
   job[STATE], job[DUE] = 'queued', math.min(now, job[DUE])

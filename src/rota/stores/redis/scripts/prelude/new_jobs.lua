@@ -25,6 +25,7 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
     return nil
   end
   local waiting = Links.is_waiting(job)
+  if job[BATCH] then Batches.note_item(id, job) end -- it may have led a batch that is still full
   unindex_job(id, job)
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
   local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
@@ -38,6 +39,7 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
   set_text(id, job, REASON, nil)
+  if job[BATCH] then Batches.note_item(id, job) end
   index_job(id, job)
   save(id, job)
   return id
