@@ -16,19 +16,19 @@ LEDGER = os.environ["FAULT_LEDGER"]
 app = Rota(os.environ["FAULT_URL"], **json.loads(os.environ.get("FAULT_OPTIONS", "{}")))
 
 
-@app.task(name="quick", retry=0)
+@app.task(name="quick", retry=0.0)
 def quick() -> None:
     with noted(LEDGER):
         pass
 
 
-@app.task(name="nap", retry=0)
+@app.task(name="nap", retry=0.0)
 def nap(seconds: float) -> None:
     with noted(LEDGER):
         time.sleep(seconds)
 
 
-@app.task(name="anap", retry=0)
+@app.task(name="anap", retry=0.0)
 async def anap(seconds: float) -> None:
     note(LEDGER, "start")
     try:
@@ -37,7 +37,7 @@ async def anap(seconds: float) -> None:
         note(LEDGER, "end")
 
 
-@app.task(name="until", retry=0)
+@app.task(name="until", retry=0.0)
 def until(path: str) -> None:
     """Run until there is a file at the path."""
     with noted(LEDGER):
@@ -45,7 +45,7 @@ def until(path: str) -> None:
             time.sleep(0.01)
 
 
-@app.task(name="auntil", retry=0)
+@app.task(name="auntil", retry=0.0)
 async def auntil(path: str) -> None:
     note(LEDGER, "start")
     try:
@@ -55,12 +55,12 @@ async def auntil(path: str) -> None:
         note(LEDGER, "end")
 
 
-@app.task(name="until_in_a_thread", retry=0)
+@app.task(name="until_in_a_thread", retry=0.0)
 async def until_in_a_thread(path: str) -> None:
     await asyncio.to_thread(until, path)
 
 
-@app.task(name="grumble", retry=0)
+@app.task(name="grumble", retry=0.0)
 def grumble(path: str) -> None:
     """The first attempt ends in an error, and any other well, as soon as there is a file at the path."""
     with noted(LEDGER):
@@ -70,13 +70,13 @@ def grumble(path: str) -> None:
             raise ValueError("the late one")
 
 
-@app.task(name="die", retry=0)
+@app.task(name="die", retry=0.0)
 def die() -> None:
     note(LEDGER, "start")
     os.kill(os.getpid(), signal.SIGKILL)
 
 
-@app.task(name="hog", retry=0)
+@app.task(name="hog", retry=0.0)
 def hog(fifo: str) -> None:
     """Hold Python's lock in the first attempt until somebody opens the other end: no other thread of the process gets on."""
     with noted(LEDGER):
@@ -84,13 +84,13 @@ def hog(fifo: str) -> None:
             ctypes.PyDLL(None).open(fifo.encode(), os.O_RDONLY)
 
 
-@app.task(name="hog_isolated_until", retry=0, isolated=True)
+@app.task(name="hog_isolated_until", retry=0.0, isolated=True)
 def hog_isolated_until(fifo: str) -> None:
     with noted(LEDGER):
         ctypes.PyDLL(None).open(fifo.encode(), os.O_RDONLY)
 
 
-@app.task(name="hog_isolated", retry=0, isolated=True)
+@app.task(name="hog_isolated", retry=0.0, isolated=True)
 def hog_isolated(seconds: float) -> None:
     with noted(LEDGER):
         ctypes.PyDLL(None).usleep(int(seconds * 1_000_000))
@@ -102,17 +102,17 @@ def limited(seconds: float) -> None:
         time.sleep(seconds)
 
 
-@app.task(name="short_until", retry=0, timeout=15.0)
+@app.task(name="short_until", retry=0.0, timeout=15.0)
 def short_until(path: str) -> None:
     until(path)
 
 
-@app.task(name="long_until", retry=0, timeout=600.0)
+@app.task(name="long_until", retry=0.0, timeout=600.0)
 def long_until(path: str) -> None:
     until(path)
 
 
-@app.task(name="cut", retry=0)
+@app.task(name="cut", retry=0.0)
 def cut(server: str) -> None:
     """End every connection to the server in the body's last line."""
     if server.startswith("unix"):
@@ -130,24 +130,24 @@ def cut(server: str) -> None:
         )
 
 
-@app.task(name="until_isolated", retry=0, isolated=True)
+@app.task(name="until_isolated", retry=0.0, isolated=True)
 def until_isolated(path: str) -> None:
     with noted(LEDGER):
         while not os.access(path, os.F_OK):
             time.sleep(0.01)
 
 
-@app.task(name="split", retry=0, keep_result=True)
+@app.task(name="split", retry=0.0, keep_result=True)
 def split() -> int:
     """Fork, and return in the child as well."""
     return os.fork() or os.getpid()
 
 
-@app.task(name="asplit", retry=0, keep_result=True)
+@app.task(name="asplit", retry=0.0, keep_result=True)
 async def asplit() -> int:
     return os.fork() or os.getpid()
 
 
-@app.task(name="split_isolated", retry=0, isolated=True, keep_result=True)
+@app.task(name="split_isolated", retry=0.0, isolated=True, keep_result=True)
 def split_isolated() -> int:
     return os.fork() or os.getpid()

@@ -56,7 +56,7 @@ def tenant(tenant: str) -> None:
         time.sleep(NAP)
 
 
-@app.task(name="free", retry=0)
+@app.task(name="free", retry=0.0)
 def free() -> None:
     with noted(LEDGER):
         pass

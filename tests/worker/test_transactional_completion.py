@@ -131,7 +131,7 @@ def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_
 def test_what_a_task_function_raises_after_the_commit_is_reported_and_changes_nothing(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, error: Exception, told: str
 ) -> None:
-    @app.task(name="pay", retry=0)
+    @app.task(name="pay", retry="0s")
     def pay() -> None:
         with transaction(store_url) as own:
             note_effect(own, current_job().id)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
@@ -104,6 +105,8 @@ else:
     schedule_changes = LazyModule("rota.rules.schedule_changes")
     wait_limits = LazyModule("rota.rules.wait_limits")
     option_names = LazyModule("rota.stores.shared.option_names")
+
+log = logging.getLogger("rota")
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -422,8 +425,13 @@ class Rota:
                 limits = self.limit_registry or LimitRegistry()
                 (limits.add if first is None else limits.replace)(task)
                 self.limit_registry = limits
+            self._warn_of(task)
             self.tasks[task.name] = task
         self._announce(task, replaces=first is not None)
+
+    def _warn_of(self, task: Task[..., Any, Any]) -> None:
+        if task._warning is not None and all(other._warning != task._warning for other in self.tasks.values()):
+            log.warning("%s", task._warning)
 
     def _announce(self, declared: Task[..., Any, Any] | Resource[Any], *, replaces: bool = False) -> None:
         for watcher in list(declaration_watchers):
@@ -1372,6 +1380,13 @@ def _timestamp_or_none(now: datetime | str | None) -> Micros | None:
     return None if now is None else timestamp_of(now, "now")
 
 
+class TrialApp(Rota):
+    """An app that only validates declarations."""
+
+    def _warn_of(self, task: Task[..., Any, Any]) -> None:
+        """Leave that to the app that gets the task, whose defaults may settle the matter."""
+
+
 _TASK_OPTIONS: dict[str, Any] = unwrap(Rota.task).__kwdefaults__
 """The options of a task, with Rota's own defaults."""
 
@@ -1391,7 +1406,9 @@ def new_task(
     """Return a task with these options. Earlier `defaults` win over later ones. Raises `ConfigError`."""
     check_function(function)
     if not (layers := [each.options for each in defaults if each is not None]):
-        return _task_factory(given)(client, function)
+        task = _task_factory(given)(client, function)
+        task._warning = _retry_warning(task.name, given)
+        return task
     is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
     options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
     try:
@@ -1402,7 +1419,19 @@ def new_task(
         if inherited := [name for name in options if name not in given]:
             error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
         raise
+    task._warning = _retry_warning(task.name if "retry" in given else "defaults", options)
     return task
+
+
+def _retry_warning(subject: str, options: dict[str, Any]) -> str | None:
+    """Without `max_attempts` beside it, `retry=3` looks like a number of retries."""
+    if type(seconds := options.get("retry")) is not int or "max_attempts" in options:
+        return None
+    count = f"max_attempts={seconds + 1} for {seconds or 'no'} {'retry' if seconds == 1 else 'retries'}"
+    return (
+        f"{subject}: retry={seconds} is a delay of {seconds} s between {_TASK_OPTIONS['max_attempts']} attempts, not a "
+        f'number of retries: write retry="{seconds}s" to confirm that, or {count}'
+    )
 
 
 def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]], Task[..., Any, Any]]:

@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 from msgspec.structs import replace
 
 from rota._utils.celery_hints import hint_keywords
-from rota.app.app import Rota, checked_defaults, new_task
+from rota.app.app import Rota, TrialApp, checked_defaults, new_task
 from rota.app.includes import Includable, including_apps
 from rota.errors import ConfigError
 from rota.stores.base import Store
@@ -108,7 +108,7 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
         app.tasks[task.name] = task
 
 
-class _Collector(Rota):
+class _Collector(TrialApp):
     """An app without a store, which validates a blueprint's declarations and passes them on."""
 
     def __init__(self, blueprint: Blueprint, defaults: TaskDefaults | None) -> None:

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from rota._utils.clock import Duration, Micros, machine_now
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
+from rota._utils.loops import running_loop
 from rota._utils.write_guard import check_may_write
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
@@ -48,6 +49,7 @@ from rota.tasks.schedules import Entry, warn_of_oversized_step
 
 if TYPE_CHECKING:
     from rota import admin
+    from rota._utils import awaited
     from rota.app import messages, schedules, signal_sender
     from rota.app import step_scope as step_scopes
     from rota.execution import eager
@@ -57,6 +59,7 @@ if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer
 else:
     admin = LazyModule("rota.admin")
+    awaited = LazyModule("rota._utils.awaited")
     messages = LazyModule("rota.app.messages")
     schedules = LazyModule("rota.app.schedules")
     signal_sender = LazyModule("rota.app.signal_sender")
@@ -101,6 +104,8 @@ class Client:
 
     def enqueue(self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None) -> list[Job[Any]]:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
+        if running_loop() is not None:
+            awaited.refuse_await()
         check_may_write("enqueues a job")
         if self.hooks.has_enqueue and batch is not None:
             with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
@@ -399,6 +404,8 @@ class Client:
         return await signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
+        if running_loop() is not None:
+            awaited.refuse_await()
         check_may_write("posts a message")
         self._check_not_inserting()
         self._join_test([job])
@@ -412,6 +419,8 @@ class Client:
     def post_to_key(
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Job[Any] | None:
+        if running_loop() is not None:
+            awaited.refuse_await()
         self._check_not_inserting()
         with self._posting(job, message, id_until, connection) as (post, handle):
             return handle(self._post_eagerly(post) if self.app.eager else post.send())

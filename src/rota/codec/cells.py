@@ -184,6 +184,11 @@ class CellType:
                     reason = str(error)
         raise ArgumentsError(f"{brief(value)} {reason}")
 
+    def check(self, value: Any, column: str) -> None:
+        """Raise an error that names the column and the part of the value that does not fit, if there is one."""
+        if value is not OMIT:
+            self._converter.dump(value, column)
+
     def missing(self) -> Any:
         """Return the value for a cell that is marked as missing, as by `\\N` or NaN."""
         if self._optional or (self._takes_none and not self._has_default):

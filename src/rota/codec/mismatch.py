@@ -4,23 +4,27 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from datetime import date, time, timedelta
+from decimal import Decimal
 from typing import Any
+from uuid import UUID
 
 import msgspec
 from msgspec.json import Decoder
 
-from rota.codec.values import brief
+from rota.codec.values import brief, children
 
 _MAX_SEARCH_BYTES = 1_000_000
 """Larger payloads are not searched for the offending key, because each step of the search decodes the whole payload."""
 
 
 def describe_mismatch(
-    error: Exception, payload: bytes | str, decoder: Decoder[Any], root: str, names: Mapping[str, str]
+    error: Exception, payload: bytes | str, decoder: Decoder[Any], root: str, names: Mapping[str, str], given: object = None
 ) -> str:
     """Describe where and why `decoder` rejected the payload, such as "order.items[2].price: expected `int`, got `str`".
 
-    `names` maps the keys of the outermost JSON object to parameter names. `root` is the name of that object.
+    `names` maps the keys of the outermost JSON object to parameter names. `root` is the name of that object. `given`
+    is the value from which the payload was encoded, so that a `Decimal` or a date in it is not called a `str`.
     """
     if not isinstance(error, msgspec.MsgspecError):
         return f"{root}: the type's own validation rejected it: {brief(error)}"
@@ -31,9 +35,28 @@ def describe_mismatch(
     steps = _STEP.findall(path) + (["[...]"] if at_key else [])
     if "[...]" in steps and len(payload) <= _MAX_SEARCH_BYTES:
         steps = _resolve_keys(steps, str(error), payload, decoder)
+    if not at_key and is_stored_as_text(value := _part_at(given, steps)) and message.endswith(("got `str`", *_EXAMPLES)):
+        expected = message.removesuffix(", got `str`").replace("Invalid RFC3339 encoded", "expected a")
+        message = f"{expected}, got {brief(value)}"
     if steps and names and (label := steps[0].removeprefix(".")) in names:
         root, steps = names[label], steps[1:]
     return f"{root}{''.join(steps)}: {'key ' if at_key else ''}{_format_message(message)}"
+
+
+def is_stored_as_text(value: object) -> bool:
+    """Return whether a decoder's error would call this value a `str`, although the caller passed none."""
+    return isinstance(value, (Decimal, date, time, timedelta, UUID, bytes))
+
+
+def _part_at(value: object, steps: list[str]) -> object:
+    """Follow a path in the JSON through the value that it was encoded from. Return `None` where they differ."""
+    for step in steps:
+        if isinstance(value, set | frozenset):
+            value = list(value)
+        parts = dict(children(value))
+        # JSON has a `TypedDict`'s keys as fields, and other keys as text.
+        value = next((parts[each] for each in (step, f"[{step[1:]!r}]", step.replace("'", "")) if each in parts), None)
+    return value
 
 
 _LOCATION = re.compile(r"(?P<message>.*) - at (?P<key>`key` in )?`\$(?P<path>.*)`", re.DOTALL)

@@ -15,10 +15,10 @@ from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
 from rota.codec.converters.arrays import arrays_as_lists
-from rota.codec.converters.base import ANY, Native, is_stored_as_text, to_raw
+from rota.codec.converters.base import ANY, Native, to_raw
 from rota.codec.converters.converter import Converter
 from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
-from rota.codec.mismatch import describe_mismatch
+from rota.codec.mismatch import describe_mismatch, is_stored_as_text
 from rota.codec.pending import Pending, slots_of, split_payload
 from rota.codec.roundtrip import EXACT_TYPES, check_finite, find_loss, roundtrip_error
 from rota.codec.schema import (
@@ -354,7 +354,7 @@ class Signature:
                 check_finite(value, f"{self._name}: {name}")
                 if is_stored_as_text(value) and name not in schema.converters:
                     Native(schema.types[name]).dump(value, f"{self._name}: {name}")
-            raise self._mismatch_error(schema, payload, decode_error) from user_cause(decode_error)
+            raise self._mismatch_error(schema, payload, decode_error, filled) from user_cause(decode_error)
         assert decoded is not None
         got = astuple(decoded)
         if EXACT_TYPES.issuperset(kinds) and kinds == tuple(map(type, got)) and given == got:
@@ -365,9 +365,11 @@ class Signature:
             if loss := find_loss(one, other, f"{self._name}: {name}", annotated=schema.types[name] is not Any):
                 raise roundtrip_error(loss)
 
-    def _mismatch_error(self, schema: ArgumentSchema, payload: bytes, error: Exception) -> ArgumentsError:
+    def _mismatch_error(
+        self, schema: ArgumentSchema, payload: bytes, error: Exception, filled: object = None
+    ) -> ArgumentsError:
         names = {label: name for name, label in schema.labels.items()}
-        mismatch = describe_mismatch(error, payload, schema.decoder, "arguments", names)
+        mismatch = describe_mismatch(error, payload, schema.decoder, "arguments", names, filled)
         return ArgumentsError(f"{self._name}: {mismatch}; pass a value of the annotated type")
 
 

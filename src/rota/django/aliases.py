@@ -16,6 +16,7 @@ from django.utils.module_loading import import_string
 
 from rota._utils.fork import in_child
 from rota.app import Rota
+from rota.app.app import TrialApp
 from rota.django.config import Config
 from rota.django.connections import manage_connections
 from rota.django.execution import Executor
@@ -84,7 +85,7 @@ def declare(task: Any) -> None:
         if declared_options(known):
             raise ConfigError("it is already declared with other options: define a second function that calls it")
     if options:
-        Executor(Rota("memory://"), task.backend, task, options)
+        Executor(TrialApp("memory://"), task.backend, task, options)
     with _registry.lock:
         declared_tasks[task.module_path] = task
         for alias in aliases.values():

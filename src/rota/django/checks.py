@@ -12,6 +12,7 @@ from django.core import checks
 from django.db import connections
 
 from rota.app import Rota
+from rota.app.app import TrialApp
 from rota.django.aliases import get_alias, rota_aliases
 from rota.django.config import DASHBOARD_OPTIONS, TASK_OPTIONS, Config, misplaced_options, unknown_options
 from rota.django.database import database_url, why_no_store
@@ -181,7 +182,7 @@ def _trial_defaults(config: Config) -> None:
 
 def _trial_task(config: Config, path: str) -> None:
     task = configured_task(config, path)
-    Executor(Rota(""), config.alias, task, config.task_options(task, declared_options(task)))
+    Executor(TrialApp(""), config.alias, task, config.task_options(task, declared_options(task)))
 
 
 def _trial_schedule(config: Config, name: str) -> None:

@@ -78,7 +78,13 @@ class RowCalls:
             except ArgumentsError:
                 if not (record and is_model(record.cls)):  # Pydantic accepts more, and names what it refuses
                     raise
-        return self._job_of(record, cells)
+        try:
+            return self._job_of(record, cells)
+        except ArgumentsError:
+            for name, column in () if record else columns.items():
+                if column != name and (kind := self._cell_type(name, False)):  # the task's error names only the parameter
+                    kind.check(cells[name], column)
+            raise
 
     def _job_of(self, record: Record | None, cells: dict[str, Any]) -> NewJob:
         values = {name: value for name, value in cells.items() if value is not OMIT}

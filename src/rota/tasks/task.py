@@ -517,6 +517,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     batching: Batching | None = None
     """Set for a task that `Rota.batch` has declared."""
+    _warning: str | None = None
+    """A likely mistake in its options, which the app logs once."""
     _remake: Callable[[Any], Task[..., Any, Any]] | None = None
     """For a blueprint's task, declares it again with the defaults of an app."""
     _app_defaults: object = None

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import date, time, timedelta
-from decimal import Decimal
 from typing import TYPE_CHECKING, Any
-from uuid import UUID
 
 from msgspec import Raw
 from msgspec.json import Decoder
@@ -15,7 +12,7 @@ from msgspec.json import Decoder
 from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.converter import Converter, check_instance
 from rota.codec.json_values import decode_hook, encode_json, encoding_error, user_cause
-from rota.codec.mismatch import describe_mismatch
+from rota.codec.mismatch import describe_mismatch, is_stored_as_text
 from rota.codec.registry import Registration
 from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
 from rota.codec.subclasses import as_builtin
@@ -38,7 +35,7 @@ class Native(Converter):
     def dump(self, value: Any, path: str) -> Raw:
         raw = to_raw(value, path)
         try:
-            decoded = self.load(raw, path)
+            decoded = self.load(raw, path, value)
         except ArgumentsError:
             check_finite(value, path)
             if is_stored_as_text(value) and not self._is_annotated_with(type(as_builtin(value))):
@@ -49,11 +46,11 @@ class Native(Converter):
             raise roundtrip_error(loss)
         return raw
 
-    def load(self, raw: Raw, path: str) -> Any:
+    def load(self, raw: Raw, path: str, given: object = None) -> Any:
         try:
             return self._decoder.decode(raw)
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
-            mismatch = describe_mismatch(error, bytes(raw), self._decoder, path, {})
+            mismatch = describe_mismatch(error, bytes(raw), self._decoder, path, {}, given)
             raise ArgumentsError(f"{mismatch}; {self._advice}") from user_cause(error)
 
     def json_schema(self, schemas: Schemas) -> Schema:
@@ -159,11 +156,6 @@ class Subclass(Converter):
 
 
 ANY = Native(Any)
-
-
-def is_stored_as_text(value: object) -> bool:
-    """Return whether a decoder's error would call this value a `str`, although the caller passed none."""
-    return isinstance(value, (Decimal, date, time, timedelta, UUID, bytes))
 
 
 def to_raw(value: object, path: str) -> Raw:
