@@ -103,21 +103,26 @@ def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
 
     The server evaluates the prelude on every call. All of it would take a quarter of the time of a single insert.
     """
-    words = _names(_code(text))
+    words = set(_names_in(text))
     needed = []
     for block in reversed(_blocks()[2:]):
-        code = _code(block)
-        defined = {name for names in _DEFINITION.findall(code) for name in names.split(", ")}
-        if defined & (words | guards):
+        if not (defined := _defined_in(block)).isdisjoint(words) or defined & guards:
             needed.append(block)
-            words |= _names(code)
+            words |= _names_in(block)
     return needed[::-1]
 
 
-def _names(code: str) -> set[str]:
+@cache
+def _defined_in(block: str) -> frozenset[str]:
+    return frozenset(name for names in _DEFINITION.findall(_code(block)) for name in names.split(", "))
+
+
+@cache
+def _names_in(text: str) -> frozenset[str]:
     """Return the names that code may use. `Links.load` uses `Links`, but not the local `load`."""
-    members = _MEMBER.findall(code)
-    return {*members, *(member.partition(".")[0] for member in members), *re.findall(r"\w+", _MEMBER.sub("", code))}
+    members = _MEMBER.findall(code := _code(text))
+    tables = (member.partition(".")[0] for member in members)
+    return frozenset({*members, *tables, *re.findall(r"\w+", _MEMBER.sub("", code))})
 
 
 def _code(text: str) -> str:

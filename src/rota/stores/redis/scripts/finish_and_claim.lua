@@ -42,15 +42,17 @@ local function strip_permits(packed, released, ended_at)
   return packed:sub(1, entry.claim), entry.ended
 end
 
+-- Nothing is buffered yet, so this writes directly, which is cheaper.
 local function finish_plain()
   local ids, claims, tooks, results = unpack(succeeded)
-  local succeeded_key, ended_at, moved, released = finished_key('succeeded'), pack(now), {}, {}
+  local score, job_prefix, ended_at, moved, released = string.format('%.0f', now), job_key(''), pack(now), {}, {}
   for first = 1, #ids, 1000 do
     local last = math.min(first + 999, #ids)
     local awaited = Links.is_anything_awaited() and call('HMGET', AWAITED, unpack(ids, first, last))
-    for offset, packed in ipairs(call('HMGET', running, unpack(ids, first, last))) do
-      local number = first + offset - 1
-      local id, claim, result = ids[number], claims[number], results[number]
+    local found, finished, jobs, scored, total = call('HMGET', running, unpack(ids, first, last)), {}, {}, {}, 0
+    for number = first, last do
+      local offset = number - first + 1
+      local id, claim, result, packed = ids[number], claims[number], results[number], found[offset]
       local head, claims_before
       if packed and not job_cache[id] then head, claims_before = plain_header(packed) end
       if head and claims_before + 1 == claim and not (result and #result > MAX_INLINE) then
@@ -59,9 +61,10 @@ local function finish_plain()
           packed, ended = strip_permits(packed, released, ended_at)
         end
         packed = packed .. ended .. pack(tooks[number], result)
-        job_cache[id], unsaved[id] = packed, packed
-        remove_running(running, id)
-        add(succeeded_key, now, id)
+        job_cache[id], total = packed, total + 1
+        finished[total] = id
+        jobs[2 * total - 1], scored[2 * total - 1] = job_prefix .. id, score
+        jobs[2 * total], scored[2 * total] = packed, id
         moved[head] = (moved[head] or 0) + 1
         if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id, result} end
       else
@@ -70,6 +73,11 @@ local function finish_plain()
           [END_RESULT] = result,
         }
       end
+    end
+    if total > 0 then
+      call('HDEL', running, unpack(finished))
+      call('ZADD', finished_key('succeeded'), unpack(scored))
+      call('MSET', unpack(jobs))
     end
   end
   count_plain(moved, 'running', 'succeeded')
