@@ -103,6 +103,20 @@ SECTIONS = (
         compared=(ENQUEUE, Figure("32 concurrent coroutines", "enqueue async")),
     ),
     Section(
+        "The floor of an enqueue",
+        "One enqueue at a time, beside a write that is as durable and does nothing else: a row without an index through the\n"
+        "database driver, or an `LPUSH` written directly to a socket. An enqueue also validates the arguments, indexes the\n"
+        "job and checks for an idle worker. On Redis it runs a script of six commands, and on SQLite it checks before and after\n"
+        "the commit that the database's files have not been deleted or replaced.",
+        "enqueue-floor",
+        rota_only=tuple(
+            Figure(f"{call}: {part}", f"{command} {key}", MICROSECONDS)
+            for command, call in (("enqueue", "Enqueue"), ("bare_write", "Bare write"))
+            for key, part in (("time", "duration"), ("client", "client's CPU time"), ("server", "server's CPU time"))
+        ),
+        unit="Per call",
+    ),
+    Section(
         "Enqueues over HTTP",
         "32 connections post to one uvicorn process, with its pure Python parser, from a client on the same machine.\n"
         "The bare route belongs to the same server, and only returns the request's body.",

@@ -6,6 +6,8 @@ import asyncio
 import os
 import re
 import time
+from contextlib import closing
+from urllib.parse import urlsplit
 
 import script
 import tally
@@ -57,6 +59,30 @@ def setup() -> None:
 
 def enqueue(n: int) -> None:
     script.one_by_one(noop.enqueue, n)
+
+
+def bare_write(n: int) -> None:
+    """The cheapest write that is as durable as an enqueue. The drivers are imported here, so that no worker pays for them."""
+    url = urlsplit(script.url())
+    if url.scheme == "redis":
+        import socket
+
+        with socket.create_connection((url.hostname, url.port)) as server:
+            push = b"*3\r\n$5\r\nLPUSH\r\n$4\r\nbare\r\n$2\r\n{}\r\n"
+            script.one_by_one(lambda: (server.sendall(push), server.recv(64)), n)
+        return
+    if url.scheme == "sqlite":
+        import sqlite3
+
+        database = sqlite3.connect(script.url().removeprefix("sqlite:///"), isolation_level=None)
+        database.execute("pragma synchronous = full")
+    else:
+        import psycopg
+
+        database = psycopg.connect(script.url(), autocommit=True)
+    with closing(database):
+        database.execute("create table bare (args text)")
+        script.one_by_one(lambda: database.execute("insert into bare values ('{}')"), n)
 
 
 def enqueue_silently(n: int) -> None:

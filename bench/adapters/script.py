@@ -47,10 +47,10 @@ def one_by_one(send: Callable[[], object], n: int) -> None:
     for _ in range(WARM_UP):
         send()
     wait_at_gate()
-    start = time.monotonic_ns()
+    start, cpu = time.monotonic_ns(), time.process_time()
     for _ in range(n):
         send()
-    answer(start=start, end=time.monotonic_ns(), jobs=n)
+    answer(start=start, end=time.monotonic_ns(), jobs=n, cpu=time.process_time() - cpu)
 
 
 async def aone_by_one(send: Callable[[], Awaitable[object]], n: int) -> None:
