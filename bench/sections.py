@@ -106,8 +106,8 @@ SECTIONS = (
         "The floor of an enqueue",
         "One enqueue at a time, beside a write that is as durable and does nothing else: a row without an index through the\n"
         "database driver, or an `LPUSH` written directly to a socket. An enqueue also validates the arguments, indexes the\n"
-        "job and checks for an idle worker. On Redis it runs a script of six commands, and on SQLite it checks before and after\n"
-        "the commit that the database's files have not been deleted or replaced.",
+        "job and checks for an idle worker. On Redis it runs a script of six commands, and on SQLite it checks before and\n"
+        "after the commit that the database's files have not been deleted or replaced.",
         "enqueue-floor",
         rota_only=tuple(
             Figure(f"{call}: {part}", f"{command} {key}", MICROSECONDS)
