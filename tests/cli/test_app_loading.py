@@ -191,3 +191,14 @@ def test_the_app_is_named_by_option_or_variable_before_or_after_the_command(plac
 def test_a_url_instead_of_an_app_is_refused_without_its_password(tmp_path: Path) -> None:
     ended = run("check", "--app", "postgresql://me:s3cret@db/shop", cwd=tmp_path)
     assert (ended.returncode, "--url" in ended.stderr, "s3cret" in ended.stderr) == (2, True, False)
+
+
+def test_a_worker_names_an_app_module_that_is_imported_twice(tmp_path: Path) -> None:
+    (package := tmp_path / "src" / "shop").mkdir(parents=True)
+    (package / "__init__.py").touch()
+    (package / "jobs.py").write_text("from rota import Rota\napp = Rota('sqlite:///jobs.db')\napp.include('shop')")
+    (package / "tasks.py").write_text("from shop.jobs import app\n@app.task\ndef greet(): ...")
+    env = environment(PYTHONPATH=str(package.parent))
+    wrong = run("worker", "--burst", "--app", "src.shop.jobs:app", cwd=tmp_path, env=env)
+    assert "lacks the task shop.tasks.greet: pass --app shop.jobs:app" in wrong.stderr
+    assert "imported both" not in run("worker", "--burst", "--app", "shop.jobs:app", cwd=tmp_path, env=env).stderr

@@ -52,6 +52,10 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
     assert "Rota's tables" not in output
 
 
+def test_common_mistakes_are_named(tmp_path: Path) -> None:
+    Project(tmp_path, sqlite(tmp_path)).scenario("named_mistakes")
+
+
 def test_a_store_failure_after_the_commit_is_raised_and_logged(tmp_path: Path) -> None:
     options = {"url": f"sqlite:///{tmp_path / 'jobs.db'}", "store": {"patience": 0.5}}
     Project(tmp_path, sqlite(tmp_path), options).scenario("store_fails_at_commit")

@@ -63,7 +63,13 @@ def test_a_manual_retry_is_not_reported_as_a_release() -> None:
         ([], "No worker is alive: start one with rota worker."),
         ([worker(lease=0)], "No worker is alive: start one with rota worker."),
         ([worker(queues=["mail"])], "No live worker serves queue 'goods': start one with --queues goods."),
-        ([worker("pack")], "No live worker of its queue knows task 'ship': deploy its code, or delete the job."),
+        (
+            [worker("pack")],
+            (
+                "No live worker of its queue knows task 'ship': deploy its code and have the worker import its module, "
+                "give a moved function its old name with name=, or delete the job."
+            ),
+        ),
     ],
 )
 @pytest.mark.parametrize("state", [State.SCHEDULED, State.QUEUED, State.HELD])

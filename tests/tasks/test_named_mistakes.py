@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
@@ -159,3 +160,25 @@ def test_an_error_shows_the_nested_value_of_a_row(row: dict[str, Any], message: 
     with Rota(eager=True) as app, pytest.raises(ArgumentsError) as raised:
         list(app.task(bill).map([row]))
     assert message in str(raised.value)
+
+
+def test_an_unresolved_dependency_of_fastapi_is_reported_once(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    dependency = pytest.importorskip("fastapi").Depends(lambda: 7)
+
+    def export(user: int = dependency) -> int:
+        return user
+
+    def export_all(*shops: int, user: int = dependency) -> None: ...
+
+    task = app.task(keep_result=True)(export)
+    job = task.enqueue(1)
+    app.drain()
+    assert job.refresh().result() == 1
+    app.task(name="injected")(functools.wraps(export)(lambda *args, **kwargs: export(7))).enqueue()
+    assert caplog.messages == []
+    task.enqueue_many([(), ()])
+    app.task(export_all).enqueue(1, 2)
+    assert [message.partition(",")[0] for message in caplog.messages] == [
+        "export gets the Depends object itself as user",
+        "export_all gets the Depends object itself as user",
+    ]

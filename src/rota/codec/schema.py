@@ -53,6 +53,8 @@ class ArgumentSchema(NamedTuple):
     """Each parameter's annotation. That of `*args` is a tuple, and that of `**kwargs` a dict."""
     converters: dict[str, Converter]
     """The converters of the parameters that msgspec cannot decode by itself. Their fields hold `Raw` JSON."""
+    unfilled: set[str]
+    """The parameters with a default such as `Depends(…)` that no decorator resolves, until that has been reported."""
 
 
 def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
@@ -69,6 +71,11 @@ def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
         types[parameter.name], converter = _parameter_type(function, parameter, name)
         if converter is not None:
             converters[parameter.name] = converter
+    unfilled = {each.name for each in parameters if type(each.default).__name__ in ("Depends", "Security")}
+    if hasattr(function, "__wrapped__"):
+        unfilled.clear()
+    for each in unfilled - converters.keys():  # only calls with converters look for them, so that others pay nothing
+        converters[each] = Native(types[each])
     # Structs cannot have fields like `__x`, the legacy spelling of positional-only parameters.
     plain = all(each.kind in (NAMED, KEYWORD_ONLY) and each.name[:2] != "__" for each in parameters)
     labels = {parameter.name: _label(index, parameter) for index, parameter in enumerate(parameters)}
@@ -85,6 +92,7 @@ def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:
         exact_types=tuple(kind if kind in (int, str, bool) else None for kind in types.values()),
         types=types,
         converters=converters,
+        unfilled=unfilled,
     )
 
 

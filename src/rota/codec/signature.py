@@ -246,6 +246,8 @@ class Signature:
     def _encode_bound(self, schema: ArgumentSchema, arguments: dict[str, Any], limit: int) -> str:
         if "*" in arguments.get(self._varkw(schema), {}):
             raise ArgumentsError(f"{self._name}: the argument name '*' is reserved for positional arguments: rename it")
+        for name in schema.unfilled - arguments.keys() if schema.unfilled else ():
+            self._warn_of_unfilled(schema, name)
         for name in filter(arguments.__contains__, schema.converters):
             raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}")
             unpack = _UNPACK.get(schema.signature.parameters[name].kind)
@@ -306,6 +308,17 @@ class Signature:
         for name, converter in schema.converters.items():
             if (value := getattr(filled, name)) is not UNSET:
                 setattr(filled, name, _dump(converter, value, f"{self._name}: {name}"))
+            elif name in schema.unfilled:
+                self._warn_of_unfilled(schema, name)
+
+    def _warn_of_unfilled(self, schema: ArgumentSchema, name: str) -> None:
+        schema.unfilled.discard(name)
+        log.warning(
+            "%s gets the Depends object itself as %s, because a job has no request that resolves it: "
+            "pass the argument, or declare a session or a client with @app.resource",
+            self._name,
+            name,
+        )
 
     def _load_converted(self, schema: ArgumentSchema, found: dict[str, Any]) -> None:
         for name, converter in schema.converters.items():

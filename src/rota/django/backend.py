@@ -68,7 +68,8 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         """Store a job and return its result. If the task's unique key is taken, return the result of the existing job."""
         self.validate_task(task)
         plain_args, plain_kwargs = json_value([args, kwargs])
-        return self._result(task, self._bound(task).enqueue(*plain_args, **plain_kwargs), plain_args, plain_kwargs)
+        job = self._bound(task, plain_args, plain_kwargs).enqueue(*plain_args, **plain_kwargs)
+        return self._result(task, job, plain_args, plain_kwargs)
 
     def post(
         self,
@@ -81,12 +82,16 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         """Post a name, value and id to the task's key; see `RotaTask.post`."""
         self.validate_task(task)
         plain_args, plain_kwargs = json_value(list(call_of(args, kwargs)))
-        job = self._bound(task).post(*message, args=plain_args, kwargs=plain_kwargs, id_until=id_until)
+        job = self._bound(task, plain_args, plain_kwargs).post(
+            *message, args=plain_args, kwargs=plain_kwargs, id_until=id_until
+        )
         return None if job is None else self._result(task, job, plain_args, plain_kwargs)
 
-    def _bound(self, task: Any) -> Any:
+    def _bound(self, task: Any, args: list[Any], kwargs: dict[str, Any]) -> Any:
         """Return the Rota task with this task's options, in the caller's transaction."""
-        return self._state.executor(task.module_path).rota_task.using(
+        executor = self._state.executor(task.module_path)
+        executor.check_call(args, kwargs)
+        return executor.rota_task.using(
             queue=task.queue_name,
             priority=int(task.priority),
             connection=open_transaction(self._state.config),
@@ -123,7 +128,12 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         id = str(result_id)
         found = find_job(self.app, self._state.config, id) if is_id(id) else None
         if found is None:
-            raise exception("TaskResultDoesNotExist")(result_id)
+            error = exception("TaskResultDoesNotExist")(result_id)
+            error.add_note(
+                "The job was never committed, or has been deleted. Workers delete succeeded jobs after a day, unless "
+                f"{self._state.config.where('keep_succeeded')} is set."
+            )
+            raise error
         path = found[0].task
         if path not in declared_tasks and apps.ready:
             import_tasks(self._state.config)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 from collections.abc import Callable
 from typing import Any
 
@@ -22,7 +23,11 @@ from rota.rules.retry import RetryPolicy
 from rota.tasks.current_job import CurrentJob, current_job
 from rota.tasks.hooks import FailedAttempt
 
+log = logging.getLogger("rota")
+
 _NO_RETRY = "_rota_no_retry"
+_MAX_SHAPES = 100
+"""Bounds the memory for a task whose callers pass ever new keywords."""
 
 
 class Executor:
@@ -32,6 +37,7 @@ class Executor:
         self.app = app
         self.alias = alias
         self.task = task
+        self._checked_calls: set[tuple[object, ...]] = set()
         function = self._function()
         self.rota_task = app.task(
             name=task.module_path, queue=task.queue_name, priority=int(task.priority), keep_result=True, **options
@@ -40,6 +46,18 @@ class Executor:
             function, must_bind=any(limit.key or limit.cost for limit in self.rota_task.limits)
         )
         self.rota_task.policy = _UnlessWorkIsDone(self.rota_task.policy)
+
+    def check_call(self, args: list[Any], kwargs: dict[str, Any]) -> None:
+        """Log a call that does not fit the function. Django accepts it, so it cannot be refused."""
+        if (shape := (len(args), *kwargs)) in self._checked_calls or len(self._checked_calls) > _MAX_SHAPES:
+            return
+        self._checked_calls.add(shape)
+        if hasattr(self.task.func, "__wrapped__") or hasattr(self.task.func, "__signature__"):
+            return  # a decorator may supply arguments
+        try:
+            read_signature(self.task.func).bind(*[None] * bool(self.task.takes_context), *args, **kwargs)
+        except TypeError as error:
+            log.warning("%s cannot be called like this, so its job will fail: %s", self.task.module_path, error)
 
     def succeeded(self, job: CurrentJob, value: Any) -> None:
         """Send `task_finished` for a success that the store has recorded."""

@@ -339,7 +339,10 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     if not serving:
         return f"No live worker serves queue {job.queue!r}: {unserved_remedy(job.queue, live)}."
     if not any(job.task in worker.tasks for worker in serving):
-        return f"No live worker of its queue knows task {job.task!r}: deploy its code, or delete the job."
+        return (
+            f"No live worker of its queue knows task {job.task!r}: deploy its code and have the worker import its module, "
+            "give a moved function its old name with name=, or delete the job."
+        )
     if is_newer(job, highest := highest_version(job.queue, job.task, [each for each in serving if not each.crashed]) or 1):
         return (
             f"It needs version {job.version} of {job.task}, and the live workers of its queue have version {highest} at most: "

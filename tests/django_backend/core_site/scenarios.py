@@ -75,6 +75,28 @@ def results():
     assert "not a Django task" in raises(api.exceptions.TaskResultDoesNotExist, tasks.echo.get_result, app.send("os.abort").id)
 
 
+def named_mistakes():
+    async def view():
+        await tasks.echo.enqueue(1)
+
+    assert "aenqueue" in raises(TypeError, asyncio.run, view())
+    assert app.jobs() == []
+    logging.getLogger("rota").addHandler(handler := BufferingHandler(100))
+    tasks.flaky.enqueue(2)
+    tasks.type_of.enqueue(1)
+    tasks.type_of.enqueue(1, 2)
+    tasks.type_of.enqueue(3, 4)
+    logging.getLogger("rota").removeHandler(handler)
+    assert [record.getMessage() for record in handler.buffer] == [
+        "shop.tasks.type_of cannot be called like this, so its job will fail: too many positional arguments"
+    ]
+    try:
+        tasks.echo.get_result(str(uuid4()))
+    except api.exceptions.TaskResultDoesNotExist as error:
+        notes = error.__notes__
+    assert "keep_succeeded" in notes[0]
+
+
 def failures():
     result = drained(tasks.flaky.enqueue(2))
     assert result.return_value == [3, result.id, "RUNNING", 2]

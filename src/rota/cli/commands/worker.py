@@ -15,6 +15,7 @@ from click.core import ParameterSource
 
 from rota._utils.health import Health
 from rota.app import Rota
+from rota.cli.loader.find_app import second_import_warning
 from rota.cli.loader.monkey_patching import refusing_late_patch
 from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
 from rota.cli.output.log_setup import worker_logging
@@ -259,7 +260,8 @@ def worker(
         if app.url.startswith("memory:"):
             log.warning("memory:// is private to this process: the worker will not see jobs enqueued by other processes")
         served, warnings = read_queues(comma_separated(queues), declared_queues(app))
-        for warning in warnings:
+        doubled = None if host_loader(ctx) else second_import_warning(app_spec(ctx)[0], app)
+        for warning in filter(None, [*warnings, doubled]):
             log.warning("%s", warning)
         if ctx.get_parameter_source("concurrency") is ParameterSource.DEFAULT_MAP:  # Django's setting is for all workers
             choice = choose_queues(served if queues else None, comma_separated(exclude_queues))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import pkgutil
+import sys
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -34,6 +35,21 @@ def find_app(spec: str, folder: Path) -> Rota:
     else:
         module, attribute = import_by_name(location, attribute, folder, spec)
     return _resolve_attribute(module, attribute or "app", spec)
+
+
+def second_import_warning(spec: str, app: Rota) -> str | None:
+    """Report that `src.shop.jobs` is also imported as `shop.jobs`, if tasks went to the app of that second module."""
+    name, attribute = _split(spec.strip())
+    file, tasks, other = getattr(sys.modules.get(name), "__file__", None), app.tasks, name
+    while file and (other := other.partition(".")[2]):
+        module = sys.modules.get(other)
+        twin = getattr(module, attribute or "app", None) if getattr(module, "__file__", None) == file else None
+        if isinstance(twin, Rota) and (missing := twin.tasks.keys() - tasks.keys()):
+            return (
+                f"{file} is imported both as {name} and as {other}, so this worker's app lacks the task {min(missing)}: "
+                f"pass --app {other}:{attribute or 'app'}"
+            )
+    return None
 
 
 def _split(spec: str) -> tuple[str, str | None]:
