@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace
@@ -45,9 +44,11 @@ class Collector:
         self.group = None if first.start_error or first.has_expired else group_in(first.job.context)
         """`None` if the job runs alone: it was enqueued by name, or it will fail before the function is called."""
         self._size = call_size(task.batching.size, first.job)
+        self._failures = failures_of(first.job)
         self._bursts = {each.name: each.size.burst for each in task.limits if each.cost and isinstance(each.size, Rate)}
         """By limit, the most that the call may cost."""
-        self._costs: list[Counter[str]] = []
+        self._reads_items = task.reads_items or bool(self._bursts)
+        self._costs: list[Mapping[str, int]] = []
         """The costs of each of `call.others`."""
         self._paid: dict[str, int] = {}
         self._full = False
@@ -88,13 +89,15 @@ class Collector:
         except BaseException as error:  # noqa: BLE001  # a key function may raise anything
             self.rejected.append((item, conclude(item, Raised(error, failure_of(error)))))
             return
-        self._full |= any(self.call.costs[name] + costs[name] > burst for name, burst in self._bursts.items())
+        for name, burst in self._bursts.items():
+            self._full |= self.call.costs[name] + costs.get(name, 0) > burst
         # An edit or a deploy can change an item's keys. One that may have killed workers belongs in a smaller call.
-        if self.remaining <= 0 or keys != self._keys or failures_of(job) > failures_of(self._first.job):
+        if self.remaining <= 0 or keys != self._keys or failures_of(job) > self._failures:
             self.rejected.append((item, LEFT_OUT))
             return
         self._bytes += len(job.args)
-        self.call.costs.update(costs)
+        for name, units in costs.items():
+            self.call.costs[name] += units
         self._costs.append(costs)
         self.call.others.append(item if job is item.job else Attempt(job, self._task, item.worker))
 
@@ -140,9 +143,9 @@ class Collector:
             self.call.costs.subtract(self._costs.pop())
             self.rejected.append((self.call.others.pop(), LEFT_OUT))
 
-    def _paid_by(self, attempt: Attempt, costs: Counter[str]) -> dict[str, int]:
+    def _paid_by(self, attempt: Attempt, costs: Mapping[str, int]) -> dict[str, int]:
         size = self._task.batching.size
-        estimates = {name: estimated_cost(costs[name], size, burst) for name, burst in self._bursts.items()}
+        estimates = {name: estimated_cost(costs.get(name, 0), size, burst) for name, burst in self._bursts.items()}
         return {**estimates, **(attempt.paid or {})}
 
     def _adjust(self, store: Store, payer: Attempt, changes: Mapping[str, int], now: Micros | None) -> dict[str, int]:
@@ -163,12 +166,12 @@ class Collector:
         fitting = (max(1, (burst - costs[name]) * items // max(1, costs[name])) for name, burst in self._bursts.items())
         return min([self.remaining, *(min(count, _COST_STEP * items) for count in fitting)])
 
-    def _read(self, job: Claimed, *, decode: bool) -> tuple[Claimed, list[object], Counter[str]]:
+    def _read(self, job: Claimed, *, decode: bool) -> tuple[Claimed, list[object], Mapping[str, int]]:
         """Return the job with its parents' outputs, and its keys and costs. `decode` also checks an item that has none."""
         task = self._task
         if job.args.startswith(PENDING_PREFIX):
             job = replace(job, args=filled_arguments(task.client, job))
-        if not (decode or task.reads_items or self._bursts):
-            return job, self._keys, Counter()
+        if not (decode or self._reads_items):
+            return job, self._keys, {}
         arguments = task.signature.decode_to_run(job.args)[1]
-        return job, task.keys_of(arguments[task.batching.parameter]), Counter(costs_of(task.limits, arguments))
+        return job, task.keys_of(arguments[task.batching.parameter]), costs_of(task.limits, arguments)

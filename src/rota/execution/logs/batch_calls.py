@@ -65,7 +65,7 @@ class CallLog:
         if not ended:
             return []
         leads = ended[0][0] is first
-        copies = [each for each in ended if not leads or not isinstance(each[1], Succeeded | Snoozed)]
+        copies = [each for each in ended if not leads or not isinstance(each[1], (Succeeded, Snoozed))]
         entries: list[Entry] = []
         if log is not None and any(keeps_log(log.mode, own) for _, own in ended):
             log.flush()

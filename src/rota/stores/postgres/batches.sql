@@ -6,8 +6,12 @@ greatest
 -- fragment: least
 least
 
+-- fragment: wait_text
+split_part(split_part(substr(context, 49, 40), ']', 1), ',', 3)
+
 -- fragment: stored_wait
-substring(substr(context, 49, 40) from '^",[0-9]+,([0-9]{1,18})]')::bigint
+-- A regular expression would take a quarter of the time of an item's claim.
+case when length({wait_text}) between 1 and 18 and ltrim({wait_text}, '0123456789') = '' then {wait_text}::bigint end
 
 -- name: insert_item
 -- Insert one item, unless its id or key is taken. A scheduled one wakes nobody if another of its group is due first, because

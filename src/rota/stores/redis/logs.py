@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import groupby
+from operator import attrgetter
 
 from msgspec import msgpack
 
@@ -13,13 +15,15 @@ from rota.stores.redis.records import compact_id
 StoredLog = tuple[int, int, str]
 """The claim, attempt and data."""
 
+_stored_part = attrgetter("claim", "attempt", "data")
 _stored = msgpack.Decoder(StoredLog).decode
 _swept = msgpack.Decoder(tuple[str, int]).decode
 
 
 def save(client: Client, worker: str, logs: Sequence[LogRow]) -> None:
     for batch in batched(logs):
-        client.run("save_logs", worker, [(compact_id(log.job), log.claim, log.attempt, log.data) for log in batch], MAX_RUNS)
+        alike = [(*stored, len(list(same))) for stored, same in groupby(batch, _stored_part)]
+        client.run("save_logs", worker, [compact_id(log.job) for log in batch], alike, MAX_RUNS)
 
 
 def read(client: Client, job: str) -> list[LogRow]:

@@ -30,7 +30,7 @@ def claim_items(database: Database, request: ItemClaim, now: Micros | None) -> l
         "until": request.due + request.group.wait if request.attempts or request.spared else NEVER,
         "limit": request.limit,
         "max_bytes": request.max_bytes,
-        "max_inline": 1 << 40,
+        "skip_paused": False,  # `names` covers that
     }
     calls: list[Call] = [
         ("claim_items", params),

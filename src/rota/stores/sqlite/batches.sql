@@ -18,18 +18,15 @@ returning 1
 -- The same, for callers that can read the row count.
 {insert_item}
 
--- fragment: fitting_items
-select number
-from (
-    select number, sum(size) over (rows unbounded preceding) - size as before
-    from (select rowid as number, length(args) as size {joining_items})
-)
-where before < :max_bytes
+-- name: first_items
+-- The row ids of the items of an `ItemClaim`, in claim order.
+select json_group_array(number)
+from (select number from (select rowid as number, priority, due, id {joining_items}) order by priority desc, due, id)
 
 -- name: claim_items
--- Claim the items of an `ItemClaim`.
-select {claimed_columns} from rota_jobs where rowid in ({fitting_items});
-update rota_jobs set {set_item_claimed} where rowid in ({fitting_items})
+-- Claim the items with these row ids, which were found in this transaction.
+select json_group_array(json_array({claimed_columns})) as packed from rota_jobs where rowid in :rowids;
+update rota_jobs set {set_item_claimed} where rowid in :rowids
 
 -- name: start_full_batch
 -- If a group has a full batch, queue an item to lead its call.

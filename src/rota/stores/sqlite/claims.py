@@ -15,6 +15,7 @@ FIRST_QUEUED = {
     "claim": ("merge_queues", "claim"),
     "plain_claim": ("merge_queues", "claim"),
     "claim_skipping": ("first_skipping", "claim"),
+    "claim_items": ("first_items", "claim_items"),
     "candidates": ("merge_queues", "candidates"),
     "candidates_merged": ("merge_queues", "candidates"),
     "candidates_chosen": ("chosen_rowids", "candidates"),
@@ -32,7 +33,7 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
 
     The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
     """
-    params = {**without_paused(cursor, given), "max_inline": min(MAX_INLINE, given["max_bytes"] // given["limit"])}
+    params = {**without_paused(cursor, given), "max_inline": min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))}
     plain_only = query == "plain_claim"
     find, query = FIRST_QUEUED[query]
     if find == "merge_queues" and len(params["queues"]) == 1:

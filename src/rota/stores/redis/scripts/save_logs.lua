@@ -1,28 +1,41 @@
 -- flags: allocates-memory
--- Save the logs of a worker's last claims: [now, worker, logs, max_runs]. A log is [id, claim, attempt, data], and empty data
--- deletes it.
+-- Save the logs of a worker's last claims: [now, worker, ids, logs, max_runs]. A log is [claim, attempt, data, jobs], and is
+-- that of the next `jobs` of `ids`. Empty data deletes it.
 
-local worker, logs, max_runs = unpack(input, 2, 4)
-local ids, saved = {}, {}
-for number, log in ipairs(logs) do ids[number] = log[1] end
-fetch(ids)
+local worker, ids, logs, max_runs = unpack(input, 2, 5)
+local running, saved, last = call('HMGET', running_key(worker), unpack(ids)), {}, 0
+
+-- Return the number of a job's last claim, unless another worker has or had it.
+local function own_claim(number)
+  if running[number] then
+    local head, claims_before = plain_header(running[number])
+    if head then return claims_before + 1 end
+  end
+  local job = load(ids[number])
+  return job and (job[WORKER] or worker) == worker and job[CLAIM]
+end
+
 for _, log in ipairs(logs) do
-  local id, claim, attempt, data = unpack(log)
-  local job, key = load(id), logs_key(id)
-  if job and (job[WORKER] or worker) == worker and job[CLAIM] == claim then
-    if data == '' then
-      call('HDEL', key, claim)
-      if call('EXISTS', key) == 0 then call('SREM', LOGGED, id) end
-    else
-      call('HSET', key, claim, record(claim, attempt, data))
-      saved[#saved + 1] = id
-    end
-    if claim > max_runs then
-      local claims = call('HKEYS', key)
-      table.sort(claims, function(one, other) return tonumber(one) < tonumber(other) end)
-      for at = 1, #claims - max_runs do call('HDEL', key, claims[at]) end
+  local claim, attempt, data, jobs = unpack(log)
+  local field, stored = tostring(claim), record(claim, attempt, data)
+  for number = last + 1, last + jobs do
+    if own_claim(number) == claim then
+      local id, key = ids[number], logs_key(ids[number])
+      if data == '' then
+        call('HDEL', key, field)
+        if call('EXISTS', key) == 0 then call('SREM', LOGGED, id) end
+      else
+        call('HSET', key, field, stored)
+        saved[#saved + 1] = id
+      end
+      if claim > max_runs then
+        local claims = call('HKEYS', key)
+        table.sort(claims, function(one, other) return tonumber(one) < tonumber(other) end)
+        for at = 1, #claims - max_runs do call('HDEL', key, claims[at]) end
+      end
     end
   end
+  last = last + jobs
 end
 call_batched('SADD', LOGGED, saved)
 return done(pack(true))

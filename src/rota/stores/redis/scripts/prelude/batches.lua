@@ -1,6 +1,6 @@
 -- Starting a full batch before its wait is over.
 
-local Batches = {}
+local Batches = {waits = {}} -- by context, the waits that were read
 
 -- Return the key that names the item which was queued early, until it has collected its call.
 function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
@@ -12,7 +12,9 @@ function Batches.wait_of(id, job)
   local slack = job[BATCH] and job[CLAIM] > 0 and job[NOT_BEFORE] and job[DUE] - job[NOT_BEFORE]
   if slack and slack > 0 and slack <= 500000 then return slack end
   local context = job[BATCH] and job[CLAIM] == 0 and text_of(id, job, CONTEXT)
-  return context and tonumber(context:match('^{"rota%.batch":%["%x+",%d+,(%d+)') or 0) or 0
+  if not context then return 0 end
+  Batches.waits[context] = Batches.waits[context] or tonumber(context:match('^{"rota%.batch":%["%x+",%d+,(%d+)') or 0)
+  return Batches.waits[context]
 end
 
 -- If `size` new items of a group wait, and no item is on its way to collect them, queue the oldest.
