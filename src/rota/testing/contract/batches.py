@@ -130,6 +130,13 @@ class Batches:
         taken = _take(store, join(store), NOW + MINUTE, group=large, limit=2)
         assert [(job.id, job.due) for job in taken] == [(job.id, NOW + _WAIT) for job in items[:2]]
 
+    def test_a_call_that_is_cut_by_size_returns_the_items_that_it_has_claimed(self, store: Store) -> None:
+        store, large = having(store, "claim_items"), replace(_GROUP, size=100)
+        put(store, *(items := [_item(large, priority=number, args=f'["{"x" * 2_000}"]') for number in range(4)]))
+        taken = _take(store, join(store), group=large, max_bytes=3_000)
+        assert len(taken) == 2
+        assert set(ids(taken)) == {job.id for job in items if state(store, job.id) is State.RUNNING}
+
     def test_a_call_finds_its_items_behind_more_than_its_limit_of_others(self, store: Store) -> None:
         store, large = having(store, "claim_items"), replace(_GROUP, size=100)
         put(store, *(_item(large, queue="other") for _ in range(9)), *(items := [_item(large) for _ in range(3)]))

@@ -17,7 +17,7 @@ end
 
 for _, log in ipairs(logs) do
   local claim, attempt, data, jobs = unpack(log)
-  local field, stored = tostring(claim), record(claim, attempt, data)
+  local field, stored = '' .. claim, record(claim, attempt, data)
   for number = last + 1, last + jobs do
     if own_claim(number) == claim then
       local id, key = ids[number], logs_key(ids[number])
