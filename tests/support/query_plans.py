@@ -153,6 +153,7 @@ HOT_ON_POSTGRES: Mapping[str, Mapping[str, object]] = {
         "names": ["mail", "post"],
         "queues": ["q1", "q2"],
         "limit": 8,
+        "many": 100,
         "now": None,
     },
     "claim_merged": {

@@ -2,8 +2,9 @@
 
 Only task code can compute a job's partitions, so a store cannot admit an arbitrary job by itself. It does know the partition
 that holds a job, and that is the only one if the task has a single limit. A handover takes such jobs in claim order and stops
-at the first job that it cannot decide, which it leaves to `Store.admit`. It takes none while another partition is due for a
-recheck, because that partition's jobs may come first.
+at the first job that it cannot decide, which it leaves to `Store.admit`. That includes the first job of another partition
+that is due for a recheck. Such a partition must not stop the jobs before that one: their partitions would become due as well,
+and busy workers would go on stopping each other's handovers.
 
 The Postgres and Redis stores apply this rule on the server.
 """
@@ -16,9 +17,12 @@ from msgspec import Struct
 
 from rota.rules.limit_partitions import Partition
 
+MAX_DUE_PARTITIONS = 100
+"""A handover takes no job while more other partitions than this are due for a recheck, instead of reading them all."""
+
 
 class Waiting(Struct, frozen=True):
-    """A held job of a partition with freed permits, or one of the first queued jobs of the worker's queues."""
+    """A held job of a partition that has freed permits or is due, or one of the first queued jobs of the worker's queues."""
 
     id: str
     partition: Partition | None

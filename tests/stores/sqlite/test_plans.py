@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+from collections import defaultdict
 from collections.abc import Iterator
 
 import pytest
@@ -48,6 +49,15 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(database: sqlite3.Co
     assert "TEMP B-TREE" not in plan
     assert "SCAN rota_" not in plan
     assert "SCAN j" not in plan
+
+
+@pytest.mark.parametrize("query", ["next_available", "limits_pending", "plain_claim_status"])
+def test_a_claim_does_not_read_every_key_of_a_limit(database: sqlite3.Connection, query: str) -> None:
+    [statement] = query_statements()[query]
+    found = database.execute(f"explain query plan {statement}", defaultdict(lambda: "[]"))
+    plan = "\n".join(row[3] for row in found)
+    assert "rota_rooms_opens" in plan, plan
+    assert "rota_rooms_1 (name=?)" not in plan, plan
 
 
 def test_the_insert_without_returning_is_otherwise_the_same() -> None:

@@ -28,10 +28,20 @@ with recursive freed as materialized (
             offset 0
         ) as recorded
     ) as p
+), other_due as materialized (
+    select name, key
+    from rota_rooms as r
+    where (name, key) not in (select name, key from freed) and {partition_is_due}
+    limit :many + 1
 ), hop (name, key, tasks, closed, free, queue) as (
     select name, key, tasks, closed, free,
-           (select min(queue) from rota_jobs where state = 'held' and held_limit = freed.name and held_key = freed.key)
-    from freed
+           (select min(queue) from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key)
+    from (
+        select name, key, tasks, closed, free from freed
+        union all
+        -- As if in a cooldown, so that its first job stops the handover.
+        select name, key, '[]', true, 1 from other_due where exists (select 1 from freed)
+    ) as p
     where {is_unsurveyed}
     union all
     select name, key, tasks, closed, free,
@@ -63,12 +73,7 @@ with recursive freed as materialized (
     ) as ordered
     where reached
       and exists (select 1 from rota_workers where id = :worker)
-      and (
-          select true
-          from rota_rooms as r
-          where (name, key) not in (select name, key from freed) and {partition_is_due}
-          limit 1
-      ) is null
+      and (select count(*) from other_due) <= :many
     order by priority desc, due, id
     limit :limit
 ), locked as materialized (
@@ -93,10 +98,14 @@ with recursive freed as materialized (
     delete from rota_places where id = any(array(select unnest(stale) from freed))
 ), recorded as (
     insert into rota_places (name, key, taken, jobs, number, oldest)
-    select limit_name, limit_key, count(*), jsonb_object_agg(id, claim), min(f.next), min(coalesce(f.oldest, f.next))
-    from taken
-    left join lateral (select next, oldest from freed where name = limit_name and key = limit_key offset 0) as f on true
+    select name, key, count(id), jsonb_object_agg(id, claim) filter (where id is not null), min(next), min(oldest)
+    from (
+        select limit_name as name, limit_key as key, id, claim, null::bigint as next, null::bigint as oldest from taken
+        union all
+        select name, key, null, null, next, coalesce(oldest, next) from freed
+    ) as permits
     group by 1, 2
+    having count(id) > 0
 ), rechecked as (
     insert into rota_rooms (name, key, look_at)
     select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end

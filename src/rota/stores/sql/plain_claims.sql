@@ -5,7 +5,8 @@
 select 1 where exists (select 1 from rota_rooms as r where {partition_is_due}) or ({next_opening}) is not null
 
 -- fragment: next_opening
-select min(opens_at) from rota_rooms where opens_at > :now and name in :names
+-- With a bare `name`, SQLite would read every key of these limits.
+select min(opens_at) from rota_rooms where opens_at > :now and name || '' in :names
 
 -- fragment: needs_admit
 -- Whether `admit` might do anything but claim the jobs `first_jobs`. If they fill the claim, a job with a fairness key may

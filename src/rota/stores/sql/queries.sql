@@ -424,7 +424,7 @@ select distinct held_limit, held_key from rota_jobs where id in :ids and state =
 
 -- name: next_available
 -- When a partition of these limits next gains capacity by the passing of time.
-select min(opens_at), :now from rota_rooms where opens_at > :now and name in :names
+select ({next_opening}), :now
 
 -- name: claim_ids
 -- Claim these jobs for a worker.

@@ -9,7 +9,7 @@ from typing import cast
 import msgspec
 
 from rota._utils.clock import Micros
-from rota.rules.handover import Waiting, hand_over
+from rota.rules.handover import MAX_DUE_PARTITIONS, Waiting, hand_over
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, read_size
 from rota.stores.base.dialect import Params, Row
@@ -38,7 +38,11 @@ def run_handover(run: Run, params: Params) -> list[Row]:
     }
     slots, queues = cast(int, params["limit"]), cast(list[str], params["queues"])
     many = max(0, min(max(free.values()), slots)) + 1
-    found = run("first_waiting", {"partitions": partitions_json(holding), "many": many, "queues": queues, "limit": slots})
+    due = {
+        Partition(*row) for row in run("due_partitions", {**params, "limit": len(holding) + MAX_DUE_PARTITIONS + 1})
+    }.difference(free)
+    rivals = partitions_json([*holding, *due])
+    found = run("first_waiting", {"partitions": rivals, "many": many, "queues": queues, "limit": slots})
     open_now = {partition for partition, state in locked.states.items() if (state.usage.closed_until or 0) <= locked.now}
     waiting: list[Waiting] = []
     held: dict[str, Partition] = {}
@@ -47,8 +51,7 @@ def run_handover(run: Run, params: Params) -> list[Row]:
         waiting.append(Waiting(id, partition, partition in open_now and task in terms[name][1] and queue in queues))
         if is_held and partition is not None:
             held[id] = partition
-    due = run("due_partitions", {**params, "limit": len(holding) + 1})
-    blocked = any(Partition(*row) not in free for row in due) or not run("worker_exists", params)
+    blocked = len(due) > MAX_DUE_PARTITIONS or not run("worker_exists", params)
     taken = {} if blocked else hand_over(waiting, free, slots)
     if stale := [id for ids in locked.stale_permits for id in msgspec.json.decode(ids)]:
         run("delete_permits", {"permit_ids": as_json(stale)})

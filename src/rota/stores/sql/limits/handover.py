@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import ClaimRequest, Completion, Handover
+from rota.rules.handover import MAX_DUE_PARTITIONS
 from rota.stores.base.dialect import Call
 from rota.stores.sql.rows import as_json, claim_bounds
 
@@ -25,7 +26,6 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
         calls.append(("recheck_partitions", {"partitions": as_json(others), "now": now}))
     if passed := [(name, key, *terms.limits[name]) for name, key in freed if name in terms.limits]:
         params = {"worker": request.worker, "queues": list(dict.fromkeys(request.queues)), "limit": request.limit, "now": now}
-        calls.append(
-            ("hand_over", params | claim_bounds(request) | {"partitions": as_json(passed), "names": list(terms.names)})
-        )
+        limits = {"partitions": as_json(passed), "names": list(terms.names), "many": MAX_DUE_PARTITIONS}
+        calls.append(("hand_over", params | claim_bounds(request) | limits))
     return calls
