@@ -130,7 +130,7 @@ SECTIONS = (
     ),
     Section(
         "Latency",
-        "Time from calling enqueue to the first line of the task function, on an idle worker, over at least 70 jobs.",
+        "Time from calling enqueue to the first line of the task function, on an idle worker, over at least 150 jobs.",
         "latency",
         compared=(
             LATENCY,
