@@ -119,6 +119,8 @@ def test_other_libraries_keywords_and_misspelt_ones_name_the_right_one():
         for call, hint in [
             (lambda: task.enqueue(1, delay=5), r"task\.using\(delay=…\)"),
             (lambda: task.enqueue(1, connection=object()), r"task\.using\(connection=…\)"),
+            (lambda: task.using(retry=3), "max_attempts="),
+            (lambda: task.schedule("@daily", 1, zone="Europe/Berlin"), r"Cron\(expression, zone=…\)"),
             (lambda: task.using(priorty=1), "Did you mean 'priority'"),
             (lambda: app.task(retries=3), "max_attempts="),
             (lambda: app.task(timout=3), "Did you mean 'timeout'"),

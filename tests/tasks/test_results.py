@@ -216,7 +216,7 @@ def test_wait_gives_up_at_its_timeout(app: Rota) -> None:
     job = app.send("t")
     begun = time.monotonic()
     for timeout in (0, 0.05, timedelta(milliseconds=50)):
-        with pytest.raises(WaitTimeout, match=rf"^job {job.id} was still queued after 0(\.05)? s$"):
+        with pytest.raises(WaitTimeout, match=rf"^job {job.id} was still queued after 0(\.05)? s: job.explain"):
             job.wait(timeout)
         with pytest.raises(WaitTimeout):
             asyncio.run(job.await_(timeout))

@@ -53,7 +53,11 @@ _HINTS: dict[Place, dict[str, str]] = {
 }
 _ATTEMPTS = "use max_attempts=, which includes the first run (3 retries are max_attempts=4)"
 _OTHERS: dict[Place, dict[str, str]] = {
-    "using": {"retries": _ATTEMPTS, "max_retries": _ATTEMPTS},
+    "using": {
+        "retries": _ATTEMPTS,
+        "max_retries": _ATTEMPTS,
+        "retry": "use max_attempts= for the number of attempts; only the task's declaration sets the delay between them",
+    },
     "declaration": {
         "retries": _ATTEMPTS,
         "retry_delay": "use retry=, as in retry='10s'",

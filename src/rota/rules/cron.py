@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta, tzinfo
 from functools import lru_cache
-from itertools import islice
+from itertools import islice, takewhile
 from typing import TYPE_CHECKING
 
 from rota._utils.celery_hints import hint_keywords
-from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
+from rota._utils.clock import SECOND, Micros, to_datetime, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.spellings import warn_of_zone
 from rota.codec.values import brief
@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     import cronsim
 else:
     cronsim = LazyModule("cronsim")
+
+_MINUTE: Micros = 60 * SECOND
 
 
 class Cron:
@@ -93,6 +95,21 @@ def _parsed(expression: str) -> tuple[str, Bounds]:
 
 
 def _matches(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
+    first, *rest = expression.split() or [""]
+    if len(rest) != 5 or rest[0].startswith("*") or rest[1].startswith("*"):
+        return _library_matches(expression, zone, after)
+    # When the clocks change, cronsim runs a fixed time of day exactly once only if the expression has five fields.
+    minutes, seconds = _library_matches(" ".join(rest), zone, after - _MINUTE), _seconds(first)
+    return (minute + second for minute in minutes for second in seconds if minute + second > after)
+
+
+@lru_cache(256)
+def _seconds(field: str) -> tuple[Micros, ...]:
+    """Return the times within a minute that the field of seconds matches."""
+    return tuple(takewhile(lambda at: at < _MINUTE, _library_matches(f"{field} * * * * *", "UTC", -SECOND)))
+
+
+def _library_matches(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
     start = to_datetime(after).astimezone(load_zone(zone))
     try:
         times = cronsim.CronSim(expression, start)
@@ -119,6 +136,6 @@ def in_words(expression: str) -> str | None:
 
 def _normalize(expression: str) -> str:
     plain = standard_form(expression)
-    if next(run_times(plain, "UTC", 0), None) is None:  # cronsim searches 50 years ahead; calendars repeat within 28
+    if next(_library_matches(plain, "UTC", 0), None) is None:  # cronsim searches 50 years; calendars repeat within 28
         raise ConfigError(f"{brief(expression)} never matches: no date has this day, month and day of the week")
     return plain

@@ -278,7 +278,7 @@ def _last_attempt(job: JobRow) -> str:
     if job.reason is None:
         return ""
     if not job.attempt:  # after a release or a manual retry, which the row does not tell apart
-        return f"It was requeued after: {job.reason}."
+        return f"It was requeued after: {job.reason}{'' if job.reason.endswith('?') else '.'}"
     return f"Its last attempt ended with: {job.reason} (attempts so far: {job.attempt} of {job.max_attempts})."
 
 

@@ -610,7 +610,7 @@ class Job(Generic[R_co]):
                 yield min(interval, left), interval < _EARLY_POLL
                 interval = min(interval * 1.5, 0.5)
             yield 0.0, True
-            raise WaitTimeout(f"job {self.id} was still {self.row.state} after {seconds:g} s")
+            raise WaitTimeout(f"job {self.id} was still {self.row.state} after {seconds:g} s: job.explain() gives the reason")
 
         return intervals()
 

@@ -472,7 +472,12 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         task = self._task
         check_schedule_options(task.name, self._options, self._given)
         task._check_not_method(args)
-        text = task.signature.encode(args, kwargs, task.client.max_payload)
+        try:
+            text = task.signature.encode(args, kwargs, task.client.max_payload)
+        except TypeError as error:
+            if any(name in kwargs and not task.signature.has_parameter(name) for name in ("zone", "timezone", "tz")):
+                error.args = (f"{error}. To set the schedule's time zone, pass Cron(expression, zone=…) as the first argument",)
+            raise
         job = new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
         return task._completed(job, args, kwargs)
 
