@@ -23,7 +23,7 @@ install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 
 # A test process for each of up to two processors, and spare ones, for tests mostly wait. Each starts servers of its own.
 SPARE := 2
-test-slow: SPARE := 3
+test-slow test-full: SPARE := 3
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(2, os.cpu_count() or 1) + $(SPARE))')
 # Compiling first keeps that time out of the tests that measure how long a process takes.
 PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20

@@ -39,7 +39,7 @@ def test_tasks_and_the_codec_work(tmp_path: Path, pytestconfig: pytest.Config) -
     base = conda_forge.installed(ROOT / ".python" / "newest", "python >=3.14", "check the network") / "bin" / "python"
     python = tmp_path / "venv" / "bin" / "python"
     subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)
-    install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django,metrics]")
+    install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django,metrics,http]")
     subprocess.run([*install, *TEST_TOOLS, *LIBRARIES], check=True)
     tasks = (
         ["tests/tasks"] if pytestconfig.getoption("full") else [f"tests/tasks/test_{name}.py" for name in NEAR_THE_INTERPRETER]

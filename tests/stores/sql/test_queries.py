@@ -15,6 +15,7 @@ FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
     "chosen_rowids",
+    "first_items",
     "first_of_queue",
     "stream_writes",
     "first_skipping",

@@ -31,13 +31,16 @@ def database(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     connection.close()
 
 
-@pytest.mark.parametrize("query", HOT)
+HOT_ON_SQLITE = {**HOT, "first_items": HOT["claim_items"], "claim_items": {**HOT["claim_items"], "rowids": [1, 2]}}
+
+
+@pytest.mark.parametrize("query", HOT_ON_SQLITE)
 def test_no_hot_query_reads_a_whole_table(database: sqlite3.Connection, query: str) -> None:
-    bound = {name: bind(name, value) for name, value in HOT[query].items()}
+    bound = {name: bind(name, value) for name, value in HOT_ON_SQLITE[query].items()}
     for statement in query_statements()[query]:
         steps = [row[3] for row in database.execute(f"explain query plan {statement}", bound)]
         pending = "SCAN rota_links USING INDEX rota_links_pending"  # a partial index, of which `exists` reads one entry
-    assert not [step for step in steps if step.startswith("SCAN rota_") and step != pending], "\n".join(steps)
+        assert not [step for step in steps if step.startswith("SCAN rota_") and step != pending], "\n".join(steps)
 
 
 @pytest.mark.parametrize(("query", "ranges"), [("merge_queues", 4), ("first_of_queue", 1)])
