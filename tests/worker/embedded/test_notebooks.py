@@ -65,8 +65,8 @@ def test_cells_that_run_again(run: Run, store_url: str) -> None:
     run(app + TASK.format(6) + START + CHECK.format(6) + "assert mailer.alive")
 
 
-def test_a_kernel_without_a_path_keeps_its_jobs_to_itself_and_over_a_restart(run: Run, store_url: str) -> None:
-    app = APP.format(store_url)
+def test_a_kernel_without_a_path_keeps_its_jobs_to_itself_and_over_a_restart(run: Run, shared_url: str) -> None:
+    app = APP.format(shared_url)
     run(app + TASK.format(2) + START)
     with kernel() as (other, restart):
         other(app + TASK.format(3) + "price.enqueue(5)")

@@ -12,7 +12,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence, Sized
 from contextvars import Context
-from itertools import islice, takewhile
+from itertools import islice, pairwise, takewhile
 from types import FrameType, FunctionType, MethodType, ModuleType
 from typing import Any, NoReturn, cast
 
@@ -87,9 +87,16 @@ def awaited_lock(frames: Sequence[FrameType]) -> Any:
 
 
 def entered_by(task: Any) -> list[object]:
-    """Return what a suspended task has entered with `async with`, which keeps the bound `__aexit__` in its coroutine."""
-    found = (each for coroutine, frame in _coroutines(task) for each in gc.get_referents(coroutine, frame))
-    return [each.__self__ for each in found if type(each) is MethodType and getattr(each, "__name__", "") == "__aexit__"]
+    """Return what a suspended task has entered with `async with`, which keeps the `__aexit__` method in its coroutine.
+
+    Python 3.15 keeps no bound method, but the function followed by its object.
+    """
+    found = [each for coroutine, frame in _coroutines(task) for each in gc.get_referents(coroutine, frame)]
+    return [
+        each.__self__ if type(each) is MethodType else following
+        for each, following in pairwise([*found, None])
+        if type(each) in (MethodType, FunctionType) and getattr(each, "__name__", "") == "__aexit__"
+    ]
 
 
 def _coroutines(task: Any) -> Iterator[tuple[Any, FrameType]]:
