@@ -116,12 +116,12 @@ def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_reported(
         go.wait(PATIENCE)
 
     task = app.task(name="t")(lambda: None)
-    with working(app):
+    with working(app) as worker:
         task.enqueue()
         eventually(lambda: told)
-        for job in task.enqueue_many([()] * 20):
-            job.wait(PATIENCE)
-        eventually(lambda: "skipping hooks for further outcomes" in caplog.text)
+        task.enqueue_many([()] * 20)
+        eventually(lambda: worker._dispatcher.hooks._dropped == 15)  # a job is stored before its hooks are queued
+        assert "skipping hooks for further outcomes" in caplog.text
         go.set()
         eventually(lambda: "hooks have recovered" in caplog.text)
     assert len(told) == 6

@@ -37,7 +37,7 @@ def append_steps(message: Message, envelope: Envelope | None, now: Micros | None
     [(size,)] = yield "inbox_size", inbox | {"number": MESSAGE_SIZE}
     if size + len(message.value) + MESSAGE_SIZE > message.max_size:
         return Posted.FULL
-    [(number, arrival)] = yield "insert_message", inbox | {"result": message.value, "now": now}
+    [(number, arrival)] = yield "insert_message", inbox | {"mark": envelopes, "result": message.value, "now": now}
     if message.posted is not None:
         yield "keep_signal", posted | {"result": envelope and as_json((envelope.id_key, envelope.job.id))}
         yield "set_arrival", posted | {"until": arrival}

@@ -18,11 +18,12 @@ values ({no_job}, :name, 1, false, false, 'counted', 'succeeded')
 on conflict do nothing
 
 -- name: insert_message
--- Append a message to a locked inbox. The link is pending until the job has been woken.
+-- Append a message to a locked inbox. The link is pending until the job has been woken. Its number also follows those of the
+-- envelopes `:mark`, which outlast their messages if the job has just been deleted.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
-    :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name = :name), 0), false, false, 'ended',
-    'succeeded', :result, {next_arrival}
+    :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name in (:name, :mark)), 0), false,
+    false, 'ended', 'succeeded', :result, {next_arrival}
 )
 returning n, arrival + 0
 
