@@ -276,7 +276,7 @@ SECTIONS = (
     ),
     Section(
         "Batches",
-        "One worker's throughput with 20,000 empty items of a batch of 100.",
+        "One worker's throughput with 40,000 empty items of a batch of 100, and with 100,000 plain jobs.",
         "batches",
         rota_only=(
             Figure("Items per second", "batch items", "{:,.0f}"),

@@ -6,6 +6,9 @@ from bench.cases import case, steady_rate
 from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
 
+JOBS = {"empty": 100_000, "batch": 40_000}
+"""Enough for each rate to be taken over a second or more."""
+
 
 def act(session: Session, contender: Contender) -> None:
     plain, items = (_rate(session, contender, name) for name in ("empty", "batch"))
@@ -14,7 +17,7 @@ def act(session: Session, contender: Contender) -> None:
 
 
 def _rate(session: Session, contender: Contender, name: str) -> float:
-    jobs = session.size(20_000, 10_000)
+    jobs = session.size(JOBS[name], 10_000)
     with session.run(case(contender, name)) as run:
         run.answers("fill", jobs)
         with run.workers() as workers:
