@@ -1,16 +1,19 @@
-"""Signal handlers that forked children do not inherit.
+"""Signal handlers that forked children do not inherit, and whose exceptions are not lost.
 
 A child that kept the worker's SIGTERM handler would survive `Process.terminate()`, and `with Pool():` would wait forever.
 """
 
 from __future__ import annotations
 
+import _thread
 import os
 import signal
+import sys
 import threading
+import time
 from collections.abc import Callable
 from types import FrameType
-from typing import Any
+from typing import Any, NoReturn
 
 Handler = Callable[[int, FrameType | None], object]
 
@@ -29,6 +32,41 @@ def install_handler(number: int, handler: Handler) -> Any:
     ours, original = _installed.get(number, (None, None))
     _installed[number] = (handler, original if previous is ours else previous)
     return previous
+
+
+def exit_cleanly(number: int, _frame: FrameType | None) -> NoReturn:
+    unwind(SystemExit(0), number)
+
+
+def interrupt(number: int, _frame: FrameType | None) -> NoReturn:
+    unwind(KeyboardInterrupt(), number)
+
+
+def unwind(error: BaseException, number: int) -> NoReturn:
+    """End the program from the handler of signal `number` by raising `error`. Repeat the signal if Python discards the error.
+
+    A handler runs wherever the main thread is. In a `__del__` method or a weak reference's callback, its error goes only to
+    `sys.unraisablehook`, and the program would run on.
+    """
+    previous = sys.unraisablehook
+
+    def repeat() -> None:
+        time.sleep(0.01)
+        if sys.platform == "win32":
+            signal.raise_signal(number)
+        else:
+            os.kill(os.getpid(), number)
+
+    def hook(unraisable: sys.UnraisableHookArgs) -> None:
+        if getattr(unraisable.exc_value, "_rota_repeat", None) is repeat:
+            sys.unraisablehook = previous
+            _thread.start_new_thread(repeat, ())  # `threading` takes locks that the interrupted code may hold
+        else:
+            previous(unraisable)
+
+    vars(error)["_rota_repeat"] = repeat  # a reference from the hook to the error would keep the program's frames alive
+    sys.unraisablehook = hook
+    raise error
 
 
 def stop_signals() -> list[int]:

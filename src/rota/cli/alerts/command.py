@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import signal
 import socket
-import sys
 import threading
 import time
 from collections.abc import Callable, Sequence
@@ -18,7 +17,7 @@ import click
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.formats import format_duration, plural
-from rota._utils.os_signals import TERMINATE
+from rota._utils.os_signals import TERMINATE, exit_cleanly
 from rota.alerts.messages import Message, compose, compose_test
 from rota.alerts.state_file import StateFile, default_path
 from rota.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
@@ -48,7 +47,7 @@ def run_alerts(
             ctx.exit(0 if _send_test(targets, compose_test(host, dashboard)) else 1)
         if threading.current_thread() is threading.main_thread():
             # The state is saved after every change, so there is no need to wait for a hung store or target.
-            stack.callback(signal.signal, TERMINATE, signal.signal(TERMINATE, lambda *_: sys.exit(0)))
+            stack.callback(signal.signal, TERMINATE, signal.signal(TERMINATE, exit_cleanly))
         app_loaded = stack.enter_context(worker_logging(None, None, None, keep=lambda: False))
         apps = open_stores(ctx, stores) if stores else {"": open_app(ctx)}  # a store that is down is an alert
         app_loaded()

@@ -9,7 +9,7 @@ from ipaddress import ip_address
 
 import click
 
-from rota._utils.os_signals import TERMINATE
+from rota._utils.os_signals import TERMINATE, interrupt
 from rota.cli.loader.options import app_options, load_app
 from rota.errors import ConfigError, DriverMissing
 
@@ -64,7 +64,7 @@ def api(
     secrets = [each.strip() for each in os.environ.get(SECRET_VARIABLE, "").split(",") if each.strip()]
     limit = MAX_STREAMS if max_streams is None else max_streams
     application = Api(app, authorize=bearer(token), origins=origins, redact=redact, secret=secrets or None, max_streams=limit)
-    signal.signal(TERMINATE, signal.default_int_handler)  # uvicorn raises the signal again after its shutdown
+    signal.signal(TERMINATE, interrupt)  # uvicorn raises the signal again after its shutdown
     with listen(host, port) as listener, suppress(KeyboardInterrupt):
         address, port = listener.getsockname()[:2]
         click.echo(f"API: http://{f'[{address}]' if ':' in address else address}:{port}/")

@@ -11,7 +11,7 @@ from ipaddress import ip_address
 
 import click
 
-from rota._utils.os_signals import TERMINATE
+from rota._utils.os_signals import TERMINATE, interrupt
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
 from rota.cli.params import wait_limits
@@ -93,7 +93,7 @@ def dashboard(
     role: Role = "viewer" if read_only else "operator"
     login = TokenLogin(role) if password is None else PasswordLogin(password, role)
     logging.getLogger("rota.dashboard").setLevel(logging.INFO)
-    signal.signal(TERMINATE, signal.default_int_handler)
+    signal.signal(TERMINATE, interrupt)
     with ExitStack() as stack:
         app: Rota | dict[str, Rota]
         if demo:

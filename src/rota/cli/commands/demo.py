@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import signal
 import sys
-from typing import Any
 
 import click
 
-from rota._utils.os_signals import TERMINATE
+from rota._utils.os_signals import TERMINATE, interrupt
 from rota.cli.params import duration
 
 
@@ -50,9 +49,5 @@ def demo(ctx: click.Context, url: str | None, seconds: float) -> None:
 
         display = PlainDisplay()
     for number in (TERMINATE, getattr(signal, "SIGHUP", signal.SIGTERM)):
-        signal.signal(number, _raise_interrupt)  # so that the workers are stopped too
+        signal.signal(number, interrupt)  # so that the workers are stopped too
     ctx.exit(0 if run_demo(url, seconds, display) else 1)
-
-
-def _raise_interrupt(_number: int, _frame: Any) -> None:
-    raise KeyboardInterrupt

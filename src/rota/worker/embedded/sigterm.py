@@ -7,7 +7,7 @@ import sys
 from types import FrameType
 
 from rota._utils.loops import running_loop
-from rota._utils.os_signals import TERMINATE
+from rota._utils.os_signals import TERMINATE, unwind
 from rota.tasks.current_job import running_job
 
 
@@ -37,7 +37,7 @@ class SigtermHandler:
         if (loop := running_loop()) is not None and running_job() is not None:
             loop.call_soon_threadsafe(sys.exit, 128 + number)  # raised here, it would only fail the job
         else:
-            raise SystemExit(128 + number)
+            unwind(SystemExit(128 + number), number)
 
     def release(self) -> None:
         self._users -= 1
