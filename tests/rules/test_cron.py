@@ -23,6 +23,9 @@ CHANGES = {
     "with seconds in spring": ("0 30 2 * * *", "Europe/Berlin", "2016-03-27T00:00", "27 03:00+0200, 28 02:30+0200"),
     "within its minute": ("10,40 30 2 * * *", "Europe/Berlin", "2015-10-25T00:30:10", "25 02:30+0200, 26 02:30+0100"),
     "hourly with seconds": ("0 30 * * * *", "Europe/Berlin", "2015-10-25T00:00", "25 02:30+0200, 25 02:30+0100"),
+    "every minute of a repeated hour": ("0 * 2 * * *", "Europe/Berlin", "2015-10-25T00:58", "25 02:59+0200, 25 02:00+0100"),
+    "before its start": ("0 9 * * * from 2030-01-05T09:00Z", "UTC", "2030-01-01T00:00", "05 09:00+0000, 06 09:00+0000"),
+    "after its start": ("0 9 * * * from 2030-01-05T09:00Z", "UTC", "2030-01-07T09:00", "08 09:00+0000, 09 09:00+0000"),
     "weekly in autumn": ("0 12 * * 1", "Europe/Berlin", "2013-10-21T00:00", "21 12:00+0200, 28 12:00+0100"),
     "weekly in spring": ("0 16 * * TUE", "Europe/Brussels", "2019-03-26T00:00", "26 16:00+0100, 02 16:00+0200"),
     "an odd offset": ("0 9 * * *", "Asia/Kathmandu", "2030-01-01T00:00", "01 09:00+0545, 02 09:00+0545"),
@@ -64,3 +67,9 @@ def test_scheduled_runs_go_by_the_calendar_of_their_zone(case: str) -> None:
 def test_what_cannot_be_right_is_refused_with_a_clear_error(expression: Any, options: dict[str, Any], words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         Cron(expression, **options)
+
+
+@pytest.mark.parametrize("count", [-1, "3", 2**64])
+def test_upcoming_needs_a_count(count: Any) -> None:
+    with pytest.raises(ConfigError, match="the number of run times"):
+        Cron("@daily").upcoming("2030-01-01T00:00Z", count)
