@@ -113,7 +113,10 @@ def test_a_starved_queue_is_reported_and_one_that_is_busy_is_not(clocked: Rota, 
     clock.forward(120)
     [problem] = problems(clocked)
     assert (problem.name, problem.queue, problem.jobs, problem.job) == ("stuck-queue", "sync", 2, first.id)
-    for words in ("taken, by 1 job of export (queue 'exports')", "--queues sync=1,exports=1"):
+    for words in (
+        "taken, by 1 job of export (queue 'exports')",
+        "--queues sync=1,exports=1, which apply among jobs of equal priority",
+    ):
         assert (words in problem.text, words in explained(clocked, first)) == (True, True)
     assert "older jobs wait: 2 jobs of export" in explained(clocked, first)
     clocked.pause("sync")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
@@ -12,7 +13,8 @@ from typing import Any, TypedDict
 
 import pytest
 
-from rota import ArgumentsError, Blueprint, Rota
+from rota import Abandon, ArgumentsError, Blueprint, Retry, Rota, Snooze
+from rota._utils.spellings import warn_of_time_as_delay
 
 
 @pytest.fixture
@@ -124,6 +126,48 @@ def test_a_default_retry_is_explained_once(caplog: pytest.LogCaptureFixture) -> 
     app.task(name="one")(note)
     app.task(name="two")(note)
     assert [message[:18] for message in caplog.messages] == ["defaults: retry=3 "]
+
+
+@pytest.mark.parametrize("keep_result", [False, True])
+@pytest.mark.parametrize(
+    ("control", "ending"),
+    [(Retry(after=60), ("scheduled", 1)), (Snooze(60), ("scheduled", 0)), (Abandon("gone"), ("failed", 1))],
+)
+def test_a_returned_control_flow_exception_counts_as_raised(
+    app: Rota, control: Exception, ending: tuple[str, int], keep_result: bool
+) -> None:
+    async def returns() -> Any:
+        return control
+
+    jobs = [app.task(name=str(n), keep_result=keep_result)(each).enqueue() for n, each in enumerate([returns, lambda: control])]
+    app.drain()
+    assert [(job.refresh().status, job.attempt) for job in jobs] == [ending] * 2
+
+
+def test_a_unix_time_as_a_delay_is_reported_once(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    warn_of_time_as_delay.cache_clear()
+    task = app.task(note)
+    task.using(delay=365 * 86400).enqueue(1)
+    assert caplog.messages == []
+    for _ in range(2):
+        task.using(delay=time.time() + 60).enqueue(1)
+    [message] = caplog.messages
+    assert "looks like a Unix time" in message
+
+
+@pytest.mark.parametrize(
+    ("expression", "matched"),
+    [
+        ("* */2 * * *", "hours that */2"),
+        ("* * */5 * * until 2099-01-01T00:00Z", "days that */5"),
+        *((each, None) for each in ("0 */2 * * *", "* 9-17 * * *", "* */1 * * *", "* */2 * * * *", "0-59 */2 * * *")),
+    ],
+)
+def test_a_step_in_a_schedule_of_every_minute_is_reported(
+    app: Rota, caplog: pytest.LogCaptureFixture, expression: str, matched: str | None
+) -> None:
+    app.task(note).schedule(expression, 1)
+    assert [f"every minute of the {matched} matches" in each for each in caplog.messages] == [True] * bool(matched)
 
 
 @dataclass

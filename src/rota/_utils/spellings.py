@@ -38,3 +38,8 @@ def warn_of_zone(name: str) -> None:
     elif found := re.fullmatch(r"Etc/GMT([+-])([1-9]\d?)", name):
         sign = "-" if found[1] == "+" else "+"
         log.warning("the time zone %s is UTC%s%s, with the opposite sign: name a city instead", name, sign, found[2])
+
+
+@lru_cache(1)  # once
+def warn_of_time_as_delay() -> None:
+    log.warning("a delay of over 30 years looks like a Unix time: pass the seconds to wait, or a datetime as run_at")

@@ -15,7 +15,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
 from rota.rules.cron import in_words
-from rota.rules.cron_syntax import oversized_step
+from rota.rules.cron_syntax import misleading_step
 from rota.rules.intervals import interval_in_words, parse_every
 from rota.rules.options import check_name
 from rota.rules.schedule_bounds import split_bounds
@@ -173,7 +173,7 @@ def timing_in_words(schedule: Schedule) -> str | None:
 
 def timing_warning(schedule: Schedule) -> str | None:
     """Return why the expression probably does not mean what its author wanted, if so."""
-    problem = None if schedule.cron.startswith("@every") else oversized_step(schedule.cron)
+    problem = None if schedule.cron.startswith("@every") else misleading_step(schedule.cron)
     return problem and f"{problem}; list the times instead, or use an interval"
 
 

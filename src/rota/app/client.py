@@ -45,7 +45,7 @@ from rota.tasks.hooks import AnyHook, When, checked_hook
 from rota.tasks.job import Job, in_transaction, not_found, of_task, result_of
 from rota.tasks.parents import Parent
 from rota.tasks.runtime import run_lending_loop
-from rota.tasks.schedules import Entry, warn_of_oversized_step
+from rota.tasks.schedules import Entry, warn_of_misleading_step
 
 if TYPE_CHECKING:
     from rota import admin
@@ -202,12 +202,12 @@ class Client:
 
     def save_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
-        warn_of_oversized_step(job.task, timing)
+        warn_of_misleading_step(job.task, timing)
         schedules.ScheduleEdit.save(self, timing, job, given, connection).apply()
 
     async def asave_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
-        warn_of_oversized_step(job.task, timing)
+        warn_of_misleading_step(job.task, timing)
         await schedules.ScheduleEdit.save(self, timing, job, given, connection).aapply()
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:

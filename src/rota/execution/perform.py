@@ -28,7 +28,7 @@ from rota.model import (
     Outcome,
     Snoozed,
 )
-from rota.model.control import is_continue, is_wait
+from rota.model.control import JobControl, is_continue, is_wait
 from rota.model.workflows import Continuation
 from rota.rules.outcomes import Raised
 from rota.tasks.current_job import CurrentJob, enter
@@ -175,6 +175,8 @@ def _failed(attempt: Attempt, error: BaseException) -> Outcome:
 def _check_returned(attempt: Attempt, value: object) -> None:
     """Raise if the task function returned without doing all its work."""
     if value is not None:
+        if isinstance(value, JobControl):  # as in Celery's `return self.retry()`
+            raise value
         check_awaited(attempt.task, value)
     if attempt.step_run is not None:
         attempt.check_not_halted()

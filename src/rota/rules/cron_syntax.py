@@ -72,12 +72,13 @@ def standard_form(expression: str) -> str:
     return " ".join(_standard_field(expression, field, text) for field, text in fields.items())
 
 
-def oversized_step(expression: str) -> str | None:
+def misleading_step(expression: str) -> str | None:
     """Describe a step that is larger than its field, which cron accepts but reads as the field's first value.
 
-    Also one that follows a single day of the week, which people write for "every second Monday".
+    Also one that follows a single day of the week, which people write for "every second Monday", and one in the hours or days
+    of an expression that matches every minute.
 
-    >>> oversized_step("*/90 * * * *")
+    >>> misleading_step("*/90 * * * *")
     'the step in */90 is larger than the range of the minute, so it matches only 0'
     """
     texts = split_bounds(expression)[0].split()
@@ -86,6 +87,9 @@ def oversized_step(expression: str) -> str | None:
     for field, text in zip(reversed(_FIELDS), reversed(texts), strict=False):
         if (found := re.fullmatch(r"\*/(\d+)", text)) and int(found[1]) > field.last - field.first + 1:
             return f"the step in {text} is larger than the range of the {field.name}, so it matches only {field.first}"
+    if found := re.match(r"\* (?:(\*/(?!1 )\d+) \S+|\* (\*/(?!1 )\d+)) \S+ \S+$", " ".join(texts)):
+        unit = "hours" if found[1] else "days"
+        return f"the minute is * instead of a number, so it runs every minute of the {unit} that {found[1] or found[2]} matches"
     return None
 
 

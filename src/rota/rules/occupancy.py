@@ -106,7 +106,7 @@ def remedy(load: Occupancy) -> str:
     weights = f", such as --queues {quote(write_queues(served))}" if len(served) <= 2 * _MAX_LISTED else ""
     return (
         f"give the queue a worker of its own with --queues {quote(write_queues([load.queue]))}, "
-        f"or let all of the workers' queues take turns with weights{weights}"
+        f"or let all of the workers' queues take turns with weights{weights}, which apply among jobs of equal priority"
     )
 
 

@@ -12,6 +12,7 @@ from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
 from rota._utils.ids import is_id
+from rota._utils.spellings import warn_of_time_as_delay
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob
@@ -22,6 +23,8 @@ from rota.rules.times import time_or_duration, timestamp_of
 NAME_LIMIT = 200
 MAX_METADATA = 20
 """The most names in the metadata of `using`."""
+_UNIX_TIME = 10**9
+"""A delay of this many seconds is over 30 years, and every current Unix time is larger."""
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
 DEFAULTS = ("queue", "priority", "max_attempts", "expires")
@@ -124,6 +127,8 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
         case "max_attempts":
             return {name: check_attempts(value)}
         case "delay":
+            if isinstance(value, int | float) and value >= _UNIX_TIME:
+                warn_of_time_as_delay()
             return {"delay": to_duration(value, name), "run_at": None}
         case "run_at":
             return {"delay": 0, "run_at": timestamp_of(value, name)}

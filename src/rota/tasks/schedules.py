@@ -17,7 +17,7 @@ from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
 from rota.model.context_facts import SCHEDULE
 from rota.rules.cron import Cron
-from rota.rules.cron_syntax import oversized_step
+from rota.rules.cron_syntax import misleading_step
 from rota.rules.schedules import Advance, Timing, advance, differs, timing_of, with_run
 from rota.rules.settings import MAX_PAYLOAD
 from rota.rules.times import load_zone
@@ -68,7 +68,7 @@ class ScheduleRegistry:
             raise ConfigError(
                 f'{job.task} has two schedules named {cron.name!r}: give one another name, with {example}name="…")'
             )
-        warn_of_oversized_step(job.task, cron)
+        warn_of_misleading_step(job.task, cron)
         self.changes += 1
         self.entries[job.task, cron.name] = entry
 
@@ -129,8 +129,8 @@ class ScheduleRegistry:
             self.on_run(job)
 
 
-def warn_of_oversized_step(task: str, timing: Timing) -> None:
-    if isinstance(timing, Cron) and (problem := oversized_step(timing.expression)):
+def warn_of_misleading_step(task: str, timing: Timing) -> None:
+    if isinstance(timing, Cron) and (problem := misleading_step(timing.expression)):
         log.warning("schedule %s of %s: %s; list the times instead, or use Every", timing.name, task, problem)
 
 
