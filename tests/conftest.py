@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import asyncio
 import gc
 import os
 import re
@@ -18,6 +19,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from rota._utils.loops import caller_loop
 from rota.stores import open_store
 from rota.stores.base import Store
 from support.stores import fresh_url, kinds, ready_url
@@ -43,8 +45,8 @@ if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
 if sys.version_info < (3, 11, 8):
 
     def _parse_without_collecting(*args, _parse=ast.parse, **options):
-        was_enabled = gc.isenabled()
-        gc.disable()
+        if was_enabled := gc.isenabled():
+            gc.disable()
         try:
             return _parse(*args, **options)
         finally:
@@ -223,6 +225,7 @@ def no_leaks() -> Iterator[None]:
     """
     threads, files, clients = _threads(), _files(), _clients()
     yield
+    _cancel_background_tasks()
     left = [
         *(f"the thread {thread.name!r}" for thread in _gone_soon(threads)),
         *(f"the open file {path}" for path in sorted(_files().values()) if path not in files.values()),
@@ -230,6 +233,12 @@ def no_leaks() -> Iterator[None]:
     ]
     if left:
         pytest.fail("this test left behind " + ", ".join(left), pytrace=False)
+
+
+def _cancel_background_tasks() -> None:
+    """All of a process's inline jobs share a loop. A task that a job left there would go on in a later test's `drain`."""
+    if caller_loop.loop is not None and asyncio.all_tasks(caller_loop.loop):
+        caller_loop.close()
 
 
 def _threads() -> set[threading.Thread]:
