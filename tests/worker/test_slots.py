@@ -119,4 +119,4 @@ def test_a_system_without_threads_gets_the_job_back(app: Rota) -> None:
         finally:
             threading.stack_size(former)
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-        assert worker._slots.free == 1
+        eventually(lambda: worker._slots.free == 1)  # the outcome can be stored before the slot is free
