@@ -133,7 +133,7 @@ def facts_of(contenders: list[Contender], stores: Stores) -> dict[str, str]:
         "sqlite": lambda: f"SQLite {sqlite3.sqlite_version}",
     }
     versions = [servers[store]() for store in sorted({contender.store for contender in contenders})]
-    versions += [f"{contender.name} {version(contender.package, programs(contender))}" for contender in contenders]
+    versions += [f"{each.name.split()[0]} {version(each.package, programs(each))}" for each in contenders]
     versions += [f"Django {version('django', programs(contender))}" for contender in contenders if contender.django]
     return report.machine_facts() | {"versions": ", ".join(dict.fromkeys(versions))}
 
