@@ -144,6 +144,13 @@ def test_a_returned_control_flow_exception_counts_as_raised(
     assert [(job.refresh().status, job.attempt) for job in jobs] == [ending] * 2
 
 
+@pytest.mark.parametrize("control", [Retry, Snooze, Abandon])
+def test_a_returned_control_flow_class_does_not_succeed(app: Rota, control: type[Exception]) -> None:
+    job = app.task(name="returns", max_attempts=1)(lambda: control).enqueue()
+    app.drain()
+    assert job.refresh().status == "failed"
+
+
 def test_a_unix_time_as_a_delay_is_reported_once(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     warn_of_time_as_delay.cache_clear()
     task = app.task(note)

@@ -175,7 +175,8 @@ def _failed(attempt: Attempt, error: BaseException) -> Outcome:
 def _check_returned(attempt: Attempt, value: object) -> None:
     """Raise if the task function returned without doing all its work."""
     if value is not None:
-        if isinstance(value, JobControl):  # as in Celery's `return self.retry()`
+        # As in Celery's `return self.retry()`.
+        if isinstance(value, JobControl) or (isinstance(value, type) and issubclass(value, JobControl)):
             raise value
         check_awaited(attempt.task, value)
     if attempt.step_run is not None:
