@@ -13,7 +13,7 @@ import pytest
 from rota import ConfigError, Rota, SoftTimeout, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolation.main import _Sender
-from support.workers import working
+from support.workers import eventually, working
 
 app = Rota("memory://")
 
@@ -31,6 +31,14 @@ def sleep(seconds: float, then: str) -> str:
     return "slept"
 
 
+@app.task(isolated=True, soft_timeout=0.5)
+def sleep_carelessly() -> None:
+    try:
+        time.sleep(600)
+    except Exception:
+        return
+
+
 def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
     with app, working(app, concurrency=1):
         caught, raised = sleep.enqueue(600, "return"), sleep.enqueue(600, "raise")
@@ -38,6 +46,9 @@ def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
         assert caught.wait(60).result() == "cleaned up"
         assert "soft timeout after 0.05 s" in raised.wait(60).reason
         assert "timed out after 0.3 s" in hung.wait(60).reason
+        careless = sleep_carelessly.enqueue()
+        eventually(lambda: "caught SoftTimeout" in str(careless.logs()))
+        assert "caught SoftTimeout" not in str(caught.logs())
 
 
 def test_an_alarm_ends_with_its_block():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import inspect
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -13,8 +14,9 @@ from typing import Any, TypedDict
 
 import pytest
 
-from rota import Abandon, ArgumentsError, Blueprint, Retry, Rota, Snooze
-from rota._utils.spellings import warn_of_time_as_delay
+from rota import Abandon, ArgumentsError, Blueprint, Cron, Every, Retry, Rota, Snooze, current_job
+from rota._utils.spellings import warn_of_step_retry, warn_of_time_as_delay
+from rota.app.schedules import _warn_of_replacement
 
 
 @pytest.fixture
@@ -160,14 +162,16 @@ def test_a_unix_time_as_a_delay_is_reported_once(app: Rota, caplog: pytest.LogCa
         task.using(delay=time.time() + 60).enqueue(1)
     [message] = caplog.messages
     assert "looks like a Unix time" in message
+    assert f" at {__file__}:" in message
 
 
 @pytest.mark.parametrize(
     ("expression", "matched"),
     [
+        ("* */1 * * *", "hours that */1"),
         ("* */2 * * *", "hours that */2"),
         ("* * */5 * * until 2099-01-01T00:00Z", "days that */5"),
-        *((each, None) for each in ("0 */2 * * *", "* 9-17 * * *", "* */1 * * *", "* */2 * * * *", "0-59 */2 * * *")),
+        *((each, None) for each in ("0 */2 * * *", "* 9-17 * * *", "* * * * *", "* */2 * * * *", "0-59 */2 * * *")),
     ],
 )
 def test_a_step_in_a_schedule_of_every_minute_is_reported(
@@ -175,6 +179,122 @@ def test_a_step_in_a_schedule_of_every_minute_is_reported(
 ) -> None:
     app.task(note).schedule(expression, 1)
     assert [f"every minute of the {matched} matches" in each for each in caplog.messages] == [True] * bool(matched)
+
+
+@pytest.mark.parametrize(("expression", "warnings"), [("* 3 * * *", 1), ("0-59 3 * * *", 0), ("* 3 * * * *", 0)])
+def test_every_minute_of_one_hour_is_reported(app, caplog, expression, warnings):
+    app.task(note).schedule(expression, 1)
+    assert ["runs 60 times, from 3:00 to 3:59" in each for each in caplog.messages] == [True] * warnings
+
+
+@pytest.mark.parametrize(("delay", "warnings"), [(1.8e9, 1), ("1800000000", 1), (timedelta(seconds=1.8e9), 0), ("20000d", 0)])
+@pytest.mark.parametrize("use", ["retry", "snooze", "sleep", "policy", "edit"])
+def test_a_unix_time_is_reported_for_every_kind_of_delay(app, caplog, use, delay, warnings):
+    warn_of_time_as_delay.cache_clear()
+    uses = {
+        "retry": lambda: Retry(delay),
+        "snooze": lambda: Snooze(delay),
+        "sleep": lambda: current_job().sleep("nap", delay),
+        "policy": lambda: 1 / 0,
+        "edit": lambda: app.send("other").edit(delay=delay),
+    }
+    app.task(name="waits", retry=lambda attempt, error: delay if use == "policy" else None)(uses[use]).enqueue()
+    app.run_one()
+    assert caplog.text.count("looks like a Unix time") == warnings
+
+
+@pytest.mark.parametrize(
+    ("options", "warnings"), [({"retry": 3}, 1), ({"retry": 3, "max_attempts": 5}, 0), ({"retry": "3s"}, 0)]
+)
+def test_a_retry_of_a_step_that_looks_like_a_count_is_explained(app, caplog, options, warnings):
+    warn_of_step_retry.cache_clear()
+    app.task(name="ship")(lambda: current_job().using(**options).step("note", note, 1)).enqueue_many([(), ()])
+    app.drain()
+    assert caplog.text.count(": retry=3 is a delay of 3 s between 5 attempts") == warnings
+
+
+@pytest.mark.parametrize(
+    ("when", "warnings"),
+    [
+        *((each, 1) for each in ("0 8 * * *", "@every 1h", Cron("0 8 * * *"), Every(60))),
+        *((each, 0) for each in (Cron("0 8 * * *", name="default"), Every(60, name="default"), Every(60, name="mine"))),
+    ],
+)
+def test_an_unnamed_schedule_that_replaces_another_is_reported(app, caplog, when, warnings):
+    _warn_of_replacement.cache_clear()
+    task = app.task(note)
+    task.save_schedule("0 9 * * *", 1)
+    task.save_schedule(when, number=1)
+    assert caplog.messages == []
+    task.save_schedule(when, 2)
+    task.save_schedule(when, 3)
+    assert caplog.text.count("neither has a name") == warnings
+
+
+def drops(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        print(function.__name__)
+        function(*args, **kwargs)
+
+    return wrapper
+
+
+def forgets_to_return(function):
+    def wrapper(*args, **kwargs):
+        _result = function(*args, **kwargs)
+        if args:
+            print(args)
+
+    return wrapper
+
+
+def returns_later(function):
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        result = function(*args, **kwargs)
+        print(function.__name__)
+        return result
+
+    return wrapper
+
+
+def handles_both_kinds(function):
+    is_async = inspect.iscoroutinefunction(function)
+
+    def run():
+        asyncio.run(function())
+
+    @functools.wraps(function)
+    def wrapper(*args, **kwargs):
+        if is_async:
+            run()
+        else:
+            function(*args, **kwargs)
+
+    return wrapper
+
+
+@pytest.mark.parametrize("decorate", [drops, forgets_to_return, lambda function: returns_later(drops(function))])
+def test_a_decorator_that_discards_the_coroutine_fails_the_job(app, decorate):
+    async def send() -> None: ...
+
+    job = app.task(name="send", max_attempts=1)(decorate(send)).enqueue()
+    app.drain()
+    assert job.refresh().status == "failed"
+    assert ".wrapper calls an async task function without awaiting it" in job.reason
+
+
+@pytest.mark.parametrize("decorate", [returns_later, handles_both_kinds, lambda function: drops(handles_both_kinds(function))])
+def test_a_decorator_may_return_or_run_the_coroutine(app, decorate):
+    sent = []
+
+    async def send() -> None:
+        sent.append(1)
+
+    job = app.task(name="send")(decorate(send)).enqueue()
+    app.drain()
+    assert (job.refresh().status, sent) == ("succeeded", [1])
 
 
 @dataclass

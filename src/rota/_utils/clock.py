@@ -10,7 +10,9 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
+from rota._utils.call_sites import at_caller
 from rota._utils.durations import parse_duration
+from rota._utils.spellings import warn_of_time_as_delay
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 
@@ -123,3 +125,11 @@ def to_duration(length: Duration, name: str) -> Micros:
     if seconds >= LONGEST / SECOND:
         return LONGEST
     return round(seconds * SECOND)
+
+
+def to_delay(length: Duration, name: str) -> Micros:
+    """Like `to_duration`, with a warning for a Unix time, such as the value of an `X-RateLimit-Reset` header."""
+    delay = to_duration(length, name)
+    if delay >= 10**9 * SECOND and not isinstance(length, timedelta) and str(length).replace(".", "").isdecimal():
+        warn_of_time_as_delay(at_caller())
+    return delay

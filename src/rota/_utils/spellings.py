@@ -40,6 +40,23 @@ def warn_of_zone(name: str) -> None:
         log.warning("the time zone %s is UTC%s%s, with the opposite sign: name a city instead", name, sign, found[2])
 
 
-@lru_cache(1)  # once
-def warn_of_time_as_delay() -> None:
-    log.warning("a delay of over 30 years looks like a Unix time: pass the seconds to wait, or a datetime as run_at")
+@lru_cache(256)
+def warn_of_time_as_delay(place: str) -> None:
+    log.warning(
+        "a delay of over 30 years%s looks like a Unix time: subtract time.time(), or pass a timedelta if this is intended",
+        place,
+    )
+
+
+@lru_cache(256)
+def warn_of_step_retry(place: str, seconds: int, attempts: int) -> None:
+    log.warning("%s", retry_as_count(f"the step{place}", seconds, attempts))
+
+
+def retry_as_count(subject: str, seconds: int, attempts: int) -> str:
+    """Return the warning for `retry=3` without `max_attempts` beside it."""
+    count = f"max_attempts={seconds + 1} for {seconds or 'no'} {'retry' if seconds == 1 else 'retries'}"
+    return (
+        f"{subject}: retry={seconds} is a delay of {seconds} s between {attempts} attempts, not a number of retries: "
+        f'write retry="{seconds}s" to confirm that, or {count}'
+    )

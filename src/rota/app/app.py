@@ -18,6 +18,7 @@ from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
+from rota._utils.spellings import retry_as_count
 from rota._utils.text import safe_repr
 from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
@@ -1427,11 +1428,7 @@ def _retry_warning(subject: str, options: dict[str, Any]) -> str | None:
     """Without `max_attempts` beside it, `retry=3` looks like a number of retries."""
     if type(seconds := options.get("retry")) is not int or "max_attempts" in options:
         return None
-    count = f"max_attempts={seconds + 1} for {seconds or 'no'} {'retry' if seconds == 1 else 'retries'}"
-    return (
-        f"{subject}: retry={seconds} is a delay of {seconds} s between {_TASK_OPTIONS['max_attempts']} attempts, not a "
-        f'number of retries: write retry="{seconds}s" to confirm that, or {count}'
-    )
+    return retry_as_count(subject, seconds, _TASK_OPTIONS["max_attempts"])
 
 
 def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]], Task[..., Any, Any]]:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Container
-from functools import partial
+from functools import lru_cache, partial
 
+from msgspec.json import decode
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -14,7 +16,7 @@ from rota.codec.json_values import check_size
 from rota.errors import ConfigError, NotSupported
 from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules import schedule_changes
-from rota.rules.options import check_name, new_job
+from rota.rules.options import UNNAMED, check_name, new_job
 from rota.rules.schedule_changes import ScheduleForm
 from rota.rules.schedule_options import INHERITABLE, all_except
 from rota.rules.schedules import Timing
@@ -23,6 +25,8 @@ from rota.stores.sql.schedules import change_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, check_known, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.stored_schedules import TaskOptions
+
+log = logging.getLogger("rota")
 
 Rule = Callable[[Timing | None, ScheduleRecords, Micros], ScheduleRecords]
 """A `ScheduleChange` that is also given the schedule that this app declares under the name, if any."""
@@ -49,7 +53,12 @@ class ScheduleEdit:
     def save(
         cls, client: ClientProtocol, timing: Timing, job: NewJob, given: Container[str], connection: object
     ) -> ScheduleEdit:
-        rule = partial(schedule_changes.save, timing, job, inherit=all_except(given))
+        def rule(declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+            saved = schedule_changes.save(timing, job, declared, found, now, inherit=all_except(given))
+            if timing.name is UNNAMED and found.stored is not None and decode(found.stored.job.args) != decode(job.args):
+                _warn_of_replacement(job.task)
+            return saved
+
         return cls(client, "save_schedule", job.task, timing.name, rule, connection)
 
     @classmethod
@@ -119,6 +128,15 @@ class ScheduleEdit:
     def _apply_alone(self) -> bool:
         app = self._client.app
         return extended(app.store).change_schedule(self._key, self._change, app.now())
+
+
+@lru_cache(256)  # once for each task
+def _warn_of_replacement(task: str) -> None:
+    log.warning(
+        "save_schedule replaces the schedule of %s that had other arguments, because neither has a name: give each schedule "
+        'its own, as in Cron(…, name="user-7"), or write Cron(…, name="default") if this is intended',
+        task,
+    )
 
 
 def task_name(task: object) -> str:

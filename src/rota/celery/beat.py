@@ -115,7 +115,10 @@ def timing_of(celery: Any, name: str, entry: Any) -> Cron | Every:
         fields = zip(
             (when.minute, when.hour, when.day_of_month, when.month_of_year, weekdays), (60, 24, 31, 12, 7), strict=True
         )
-        return Cron(" ".join(_field(*each) for each in fields), zone=str(celery.timezone), name=label)
+        texts = [_field(*each) for each in fields]
+        if getattr(when, "_orig_minute", None) == "0-59":  # confirms that every minute of an hour is meant
+            texts[0] = "0-59"
+        return Cron(" ".join(texts), zone=str(celery.timezone), name=label)
     if type(when) is schedules.schedule and not (when.relative or entry.get("relative")) and when.seconds > 0:
         return Every(max(1, int(when.seconds)), name=label)
     raise ConfigError(f"the beat entry {name!r} has the schedule {when!r}, which Rota cannot express: run `celery beat`")

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 
 from msgspec.structs import replace
 
+from rota._utils.call_sites import CallSite
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
@@ -113,6 +114,7 @@ class Attempt:
         "cancel",
         "claimed_by",
         "completion",
+        "control",
         "deadline",
         "ended",
         "ending_until",
@@ -194,6 +196,8 @@ class Attempt:
         self.start_error = start_error
         """Why the task function cannot start, if that is known in advance."""
         self.error: AttemptError | None = None
+        self.control: tuple[type[Exception], list[CallSite]] | None = None
+        """The class of the last exception that was created to end the attempt, and the stack at that moment."""
         self.completion: OwnCompletion | None = None
         self.waiting_since = 0.0
         """When the job began to wait for a slot, from `monotonic`."""
@@ -297,6 +301,9 @@ class Attempt:
         """Keep the first failure for the log and the hooks."""
         if self.raised is None:
             self.error = replace(self.error or NO_ERROR, raised=raised)
+
+    def note_control(self, kind: type[Exception], stack: list[CallSite]) -> None:
+        self.control = kind, stack
 
     def keep_frames(self, caught: BaseException) -> None:
         """Leave the variables of the task that raised this until `free_error`."""

@@ -7,9 +7,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import Context, copy_context
 from functools import partial
-from typing import Any
+from types import FrameType
+from typing import TYPE_CHECKING, Any
 
+from rota._utils.call_sites import call_sites
 from rota._utils.contexts import mutable, own_copies
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.memory import clear_frames
 from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
@@ -28,11 +31,16 @@ from rota.model import (
     Outcome,
     Snoozed,
 )
-from rota.model.control import JobControl, is_continue, is_wait
+from rota.model.control import JobControl, is_continue, is_wait, observers
 from rota.model.workflows import Continuation
 from rota.rules.outcomes import Raised
-from rota.tasks.current_job import CurrentJob, enter
+from rota.tasks.current_job import CurrentJob, attempt_of, enter, running_job
 from rota.tasks.hooks import Hook
+
+if TYPE_CHECKING:
+    from rota.execution import lost_exceptions
+else:
+    lost_exceptions = LazyModule("rota.execution.lost_exceptions")
 
 _ENDED_TASK = object()
 """Replaces a job's asyncio task, whose context refers back to the job. Collecting that cycle took a quarter of an empty job."""
@@ -158,13 +166,25 @@ def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None,
         # After `finish_within`, the return value matters only on a rollback.
         outcome = success_with(attempt.task, attempt.job, value, log_failure=not attempt.finishing)
     attempt.stop_clock()
+    if attempt.control is not None and (batch is None or value is None):  # a batch may catch an exception to return it
+        lost_exceptions.warn_if_lost(attempt, *attempt.control)
     return outcome
+
+
+def _note_control(error: Exception, creator: FrameType) -> None:
+    if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
+        attempt.note_control(type(error), list(call_sites(creator)))
+
+
+observers.append(_note_control)
 
 
 def _failed(attempt: Attempt, error: BaseException) -> Outcome:
     """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
     end = classify_error(attempt, error)
     outcome = conclude(attempt, end)
+    if attempt.control is not None and is_wait(error):  # the next run skips the step that has lost the exception
+        lost_exceptions.warn_if_lost(attempt, *attempt.control)
     if isinstance(end, Raised) and attempt.raised is end and end.error.__traceback__ is not None:
         attempt.keep_frames(error)
     else:

@@ -2,16 +2,36 @@
 
 from __future__ import annotations
 
+import sys
+from collections.abc import Callable
 from datetime import timedelta
+from types import FrameType
 
-from rota._utils.clock import SECOND, Micros, to_duration
+from rota._utils.clock import SECOND, Micros, to_delay
 from rota._utils.durations import format_seconds
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
 
+observers: list[Callable[[Exception, FrameType], None]] = []
+"""Called with each exception that is meant to end the running attempt, and the frame that has created it."""
+
+
+def announce(error: Exception) -> Exception:
+    """Pass a new exception to the `observers`, and return it."""
+    frame = sys._getframe(1)
+    while frame.f_code.co_name == "__init__" and frame.f_back is not None:
+        frame = frame.f_back
+    for observe in observers:
+        observe(error, frame)
+    return error
+
 
 class JobControl(Exception):
     """Base class of the exceptions that a task raises to control what happens to its job."""
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*args)
+        announce(self)
 
 
 class Retry(JobControl):
@@ -32,7 +52,7 @@ class Retry(JobControl):
         self, after: float | timedelta | str, reason: str = "the task asked for another attempt", *, limit: bool | str = False
     ) -> None:
         super().__init__(reason)
-        self.wait: Micros = to_duration(after, "after")
+        self.wait: Micros = to_delay(after, "after")
         if not isinstance(limit, bool | str):
             raise ConfigError(f"limit={limit!r}: pass True, or the name of one of the task's limits")
         self.limit = limit
@@ -63,7 +83,7 @@ class Snooze(JobControl):
     """
 
     def __init__(self, delay: float | timedelta | str) -> None:
-        self.wait: Micros = max(to_duration(delay, "delay"), SECOND // 10)
+        self.wait: Micros = max(to_delay(delay, "delay"), SECOND // 10)
         super().__init__(f"snoozed for {format_seconds(self.wait / SECOND)}")
 
 

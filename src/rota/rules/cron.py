@@ -17,7 +17,7 @@ from rota._utils.spellings import warn_of_zone
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.cron_syntax import SYNTAX_HINT, standard_form
-from rota.rules.options import check_name
+from rota.rules.options import UNNAMED, check_name
 from rota.rules.schedule_bounds import Bounds, Time, bounds_of, split_bounds
 from rota.rules.times import load_zone, timestamp_of, zone_name
 
@@ -55,7 +55,7 @@ class Cron:
         expression: str,
         *,
         zone: str | tzinfo = "UTC",
-        name: str = "default",
+        name: str = UNNAMED,
         catch_up: float | timedelta | str = 3600.0,
         start: Time = None,
         until: Time = None,

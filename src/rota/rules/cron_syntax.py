@@ -76,7 +76,7 @@ def misleading_step(expression: str) -> str | None:
     """Describe a step that is larger than its field, which cron accepts but reads as the field's first value.
 
     Also one that follows a single day of the week, which people write for "every second Monday", and one in the hours or days
-    of an expression that matches every minute.
+    of an expression that matches every minute. Also every minute of a single hour.
 
     >>> misleading_step("*/90 * * * *")
     'the step in */90 is larger than the range of the minute, so it matches only 0'
@@ -87,9 +87,11 @@ def misleading_step(expression: str) -> str | None:
     for field, text in zip(reversed(_FIELDS), reversed(texts), strict=False):
         if (found := re.fullmatch(r"\*/(\d+)", text)) and int(found[1]) > field.last - field.first + 1:
             return f"the step in {text} is larger than the range of the {field.name}, so it matches only {field.first}"
-    if found := re.match(r"\* (?:(\*/(?!1 )\d+) \S+|\* (\*/(?!1 )\d+)) \S+ \S+$", " ".join(texts)):
+    if found := re.match(r"\* (?:(\*/\d+) \S+|\* (\*/\d+)) \S+ \S+$", " ".join(texts)):
         unit = "hours" if found[1] else "days"
         return f"the minute is * instead of a number, so it runs every minute of the {unit} that {found[1] or found[2]} matches"
+    if found := re.match(r"\* (\d+) \S+ \S+ \S+$", " ".join(texts)):
+        return f"it runs 60 times, from {found[1]}:00 to {found[1]}:59 (the minute 0 runs once, and 0-59 confirms all 60)"
     return None
 
 

@@ -14,7 +14,7 @@ from rota._utils.clock import LONGEST, SECOND, Micros, to_datetime, to_duration,
 from rota._utils.spellings import warn_of_zone
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.rules.options import check_name
+from rota.rules.options import UNNAMED, check_name
 from rota.rules.schedule_bounds import Time, bounds_of, split_bounds
 from rota.rules.times import load_zone, timestamp_of, zone_name
 
@@ -46,7 +46,7 @@ class Every:
         interval: float | timedelta | str,
         *,
         start: datetime | str | None = None,
-        name: str = "default",
+        name: str = UNNAMED,
         catch_up: float | timedelta | str = 3600.0,
         until: Time = None,
         zone: str | tzinfo = "UTC",
@@ -103,7 +103,7 @@ class Every:
         return f"<Every {self.name}: {self.expression}>"
 
 
-def parse_every(expression: str, *, name: str = "default", catch_up: float | timedelta | str = 3600.0) -> Every | None:
+def parse_every(expression: str, *, name: str = UNNAMED, catch_up: float | timedelta | str = 3600.0) -> Every | None:
     """Read `@every 90min`, perhaps followed by `in` and a zone, and by bounds. Return `None` for other expressions."""
     interval, start, until = split_bounds(expression)
     if (found := interval_and_zone(interval)) is None:

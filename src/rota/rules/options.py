@@ -10,9 +10,8 @@ from uuid import UUID
 
 from msgspec import Struct, structs
 
-from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
+from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_duration, to_timestamp
 from rota._utils.ids import is_id
-from rota._utils.spellings import warn_of_time_as_delay
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob
@@ -21,10 +20,10 @@ from rota.rules.keys import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
 
 NAME_LIMIT = 200
+UNNAMED = b"default".decode()
+"""The name of a schedule that was given none. It is no literal, so that `is` tells it from an explicit `name="default"`."""
 MAX_METADATA = 20
 """The most names in the metadata of `using`."""
-_UNIX_TIME = 10**9
-"""A delay of this many seconds is over 30 years, and every current Unix time is larger."""
 MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
 DEFAULTS = ("queue", "priority", "max_attempts", "expires")
@@ -127,9 +126,7 @@ def _fields(name: str, value: Any) -> dict[str, Any]:
         case "max_attempts":
             return {name: check_attempts(value)}
         case "delay":
-            if isinstance(value, int | float) and value >= _UNIX_TIME:
-                warn_of_time_as_delay()
-            return {"delay": to_duration(value, name), "run_at": None}
+            return {"delay": to_delay(value, name), "run_at": None}
         case "run_at":
             return {"delay": 0, "run_at": timestamp_of(value, name)}
         case "key_until":
@@ -274,7 +271,7 @@ def edit_of(
         priority=None if priority is None else check_priority(priority),
         queue=None if queue is None else check_name("queue", queue),
         run_at=None if run_at is None else timestamp_of(run_at, "run_at"),
-        delay=None if delay is None else to_duration(delay, "delay"),
+        delay=None if delay is None else to_delay(delay, "delay"),
     )
     if edit == Edit():
         raise ConfigError("nothing to change: pass priority, queue, delay or run_at")

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 
-from rota._utils.clock import Micros, to_duration
+from rota._utils.clock import Micros, to_delay, to_duration
 from rota._utils.signatures import read_signature
 from rota._utils.text import safe_repr
 from rota.codec import clean, failure_of
@@ -163,7 +163,7 @@ class FunctionPolicy:
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros | None:
         try:
             result = self.function(attempt, error)
-            return None if result is None else to_duration(result, "its return value")
+            return None if result is None else to_delay(result, "its return value")
         except Exception as problem:
             failure = failure_of(problem)
             raise BadWait(

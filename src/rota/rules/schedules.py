@@ -22,6 +22,7 @@ from rota.model.jobs import NO_MORE_RUNS
 from rota.rules import cron as cron_rules
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every, parse_every
+from rota.rules.options import UNNAMED
 from rota.rules.schedule_bounds import split_bounds, start_of
 
 Timing = Cron | Every
@@ -47,7 +48,7 @@ class Advance(Struct, frozen=True):
 
 
 def timing_of(
-    when: str | Timing, *, zone: str | tzinfo = "UTC", name: str = "default", catch_up: float | timedelta | str = 3600.0
+    when: str | Timing, *, zone: str | tzinfo = "UTC", name: str = UNNAMED, catch_up: float | timedelta | str = 3600.0
 ) -> Timing:
     """Return a schedule as it is, or read one from a cron expression or from `@every 90min`. Raises `ConfigError`."""
     if isinstance(when, Cron | Every):

@@ -280,9 +280,8 @@ def attempt_of(job: CurrentJob) -> Stoppable:
     return job._attempt
 
 
-def enter(job: CurrentJob) -> None:
-    """Make `job` the current job of this context."""
-    _current.set(job)
+enter = _current.set
+"""Make a job the current job of this context."""
 
 
 @contextmanager

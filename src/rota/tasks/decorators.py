@@ -138,7 +138,16 @@ def entry_point(function: Function) -> Function | None:
 
     names = {name for layer in _layers(function) if not _is_async(layer) for name in _names(layer)}
     drives_loop = "run_until_complete" in names
+    if dropping := next(filter(reading.drops_coroutine, _layers(function)), None):
+        return partial(_refuse_to_drop, dropping.__code__.co_qualname)
     return SyncWrapper(as_called(function), on_loop=bool(names & _NEEDS_A_LOOP) and not drives_loop, needs_own_loop=drives_loop)
+
+
+async def _refuse_to_drop(wrapper: str, /, *_args: Any, **_kwargs: Any) -> None:
+    raise TypeError(
+        f"the decorator's wrapper {wrapper} calls an async task function without awaiting it, so the task would never run: "
+        "declare the wrapper with `async def`, and write `return await …`"
+    )
 
 
 def is_coroutine_function(function: Function) -> bool:

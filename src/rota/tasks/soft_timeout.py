@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from rota._utils.clock import SECOND, Duration, Micros
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, SoftTimeout
+from rota.model.control import announce
 from rota.rules.options import check_timeout
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ def with_soft_timeout(function: Callable[..., Any], span: Micros) -> Callable[..
     seconds = span / SECOND
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        with alarm.raising_after(seconds, lambda: SoftTimeout(f"soft timeout after {seconds:g} s")):
+        with alarm.raising_after(seconds, lambda: announce(SoftTimeout(f"soft timeout after {seconds:g} s"))):
             return function(*args, **kwargs)
 
     return call

@@ -8,8 +8,10 @@ from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
+from rota._utils.call_sites import at_caller
 from rota._utils.clock import Micros
 from rota._utils.lazy_modules import LazyModule
+from rota._utils.spellings import warn_of_step_retry
 from rota._utils.threads import in_new_thread
 from rota.model.workflows import Joined
 from rota.rules.options import check_attempts, check_timeout
@@ -245,9 +247,9 @@ class StepMethods(ABC):
         return value
 
     def using(
-        self, *, max_attempts: int = 5, retry: object = DEFAULT, timeout: float | timedelta | str | None = None
+        self, *, max_attempts: int | None = None, retry: object = DEFAULT, timeout: float | timedelta | str | None = None
     ) -> BoundSteps:
-        """Give a step its own attempts, backoff and timeout for each attempt. They are spelled as in `Rota.task`.
+        """Give a step its own attempts, backoff and timeout for each attempt. Spellings and defaults are those of `Rota.task`.
 
         The task gets only the error of the last attempt. Uncaught, that fails the job at once. Between attempts the job waits
         as in `sleep`, without a slot. A manual retry of the failed job starts the count afresh.
@@ -271,7 +273,10 @@ class StepMethods(ABC):
         >>> app.close()
         """
         limit = None if timeout is None else check_timeout("timeout", timeout)
-        return BoundSteps(self._steps(), StepOptions(check_attempts(max_attempts), retry_policies.policy_of(retry), limit))
+        attempts, policy = 5 if max_attempts is None else check_attempts(max_attempts), retry_policies.policy_of(retry)
+        if max_attempts is None and type(retry) is int:
+            warn_of_step_retry(at_caller(), retry, attempts)
+        return BoundSteps(self._steps(), StepOptions(attempts, policy, limit))
 
     def sleep(self, name: str, until: float | timedelta | str | datetime, *, suspend: bool = False) -> None:
         """Free the slot and continue after this duration, or at this aware `datetime`, without using an attempt.

@@ -13,10 +13,11 @@ import sys
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import lru_cache
-from inspect import Parameter, Signature
-from types import CodeType, FunctionType
+from inspect import CO_COROUTINE, Parameter, Signature
+from types import FunctionType
 from typing import Any
+
+from rota._utils.source import nodes_of
 
 _ALL = sys.maxsize
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
@@ -124,7 +125,7 @@ def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrappe
     wrapper = Wrapper(own[1:] if bound and own and own[0].kind not in _VARIADIC else own)
     values = _closure(function) | ({f"self.{k}": v for k, v in getattr(layer, "__dict__", {}).items()} if bound else {})
     args, kwargs = (next((each.name for each in own if each.kind is kind), "") for kind in _VARIADIC)
-    nodes = _nodes(function.__code__)
+    nodes = nodes_of(function.__code__)
     _read_call(wrapper, nodes, {name for name, value in values.items() if value is inner}, args)
     _read_uses(wrapper, nodes, args, kwargs)
     wrapper.reads_args = _uses(nodes, args) > _uses(nodes, kwargs)
@@ -139,8 +140,38 @@ def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrappe
             if isinstance(helper, str):
                 _read_text(wrapper, helper)
             elif type(helper) is FunctionType and helper is not inner:
-                _read_uses(wrapper, _nodes(helper.__code__), "args", "")
+                _read_uses(wrapper, nodes_of(helper.__code__), "args", "")
     return wrapper
+
+
+def drops_coroutine(wrapper: Callable[..., Any]) -> bool:
+    """Return whether a wrapper's source shows that it calls the coroutine function inside, but never uses the coroutine."""
+    if type(wrapper) is not FunctionType or inspect.iscoroutinefunction(wrapper):
+        return False
+    code = wrapper.__code__
+    held = {name: each for name, each in _closure(wrapper).items() if callable(each)}
+    names = [name for name, each in held.items() if getattr(wrapper, "__wrapped__", each) is each]
+    # A function that is only marked as a coroutine function may do its work when it is called.
+    if len(names) != 1 or type(inner := held[names[0]]) is not FunctionType or not inner.__code__.co_flags & CO_COROUTINE:
+        return False
+    body = next((node.body for node in nodes_of(code) if isinstance(node, ast.FunctionDef) and node.name == code.co_name), [])
+    nodes = tuple(node for statement in body for node in ast.walk(statement))
+    dropped = labels = 0
+    for node in nodes:
+        match node:
+            case ast.Expr(ast.Call(ast.Name(name))):
+                dropped += name in names
+            case ast.Assign([ast.Name(result)], ast.Call(ast.Name(name))) if result in code.co_varnames:
+                dropped += name in names and _uses(nodes, result) == 1
+            case ast.If() | ast.Match() if not _is_after_use(node, nodes, names[0]):
+                return False  # another branch may run the function, as in a decorator for both sync and async functions
+            case ast.Attribute(ast.Name(name), "__name__" | "__qualname__" | "__module__"):
+                labels += name in names
+    return 0 < dropped == _uses(nodes, names[0]) - labels
+
+
+def _is_after_use(statement: ast.stmt, nodes: tuple[ast.AST, ...], name: str) -> bool:
+    return all(node.lineno < statement.lineno for node in nodes if isinstance(node, ast.Call) and _uses((node.func,), name))
 
 
 def _read_call(wrapper: Wrapper, nodes: tuple[ast.AST, ...], inner: set[str], args: str) -> None:
@@ -181,16 +212,6 @@ def _read_text(wrapper: Wrapper, text: str) -> None:
 
 def _uses(nodes: tuple[ast.AST, ...], name: str) -> int:
     return sum(isinstance(node, ast.Name) and node.id == name for node in nodes)
-
-
-@lru_cache(256)
-def _nodes(code: CodeType) -> tuple[ast.AST, ...]:
-    """Return the nodes of a function's source code, or none if that is not available."""
-    try:
-        source = inspect.getsource(code)
-        return tuple(ast.walk(ast.parse(f"if 1:\n{source}" if source[:1].isspace() else source)))
-    except Exception:  # noqa: BLE001  # reading source code runs third-party loaders
-        return ()
 
 
 def _closure(function: FunctionType) -> dict[str, Any]:

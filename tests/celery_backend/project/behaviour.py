@@ -351,6 +351,7 @@ def test_beat(worker):
     eventually(lambda: "tick" in events())
     assert beat.timing_of(app, "friday", app.conf.beat_schedule["friday"]).expression == "0 9 13 * *"
     assert beat.timing_of(app, "n", {"schedule": crontab(30, 7, "sun,mon")}).expression == "30 7 * * 0,1"
+    assert beat.timing_of(app, "n", {"schedule": crontab("0-59", 7)}).expression == "0-59 7 * * *"
     with pytest.raises(ConfigError, match="'relative'"):
         beat.timing_of(app, "relative", {"schedule": 5, "relative": True})
 

@@ -9,7 +9,7 @@ from typing import Any, NoReturn, cast
 
 import msgspec
 
-from rota._utils.clock import SECOND, Duration, Micros, to_duration, to_timestamp
+from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_timestamp
 from rota.codec.signal_types import describe_type
 from rota.codec.typed import value_decoder
 from rota.errors import ArgumentsError, NotSupported, WaitTimeout
@@ -64,7 +64,7 @@ class Waits:
 
     def sleep(self, call: Call, until: Duration | datetime) -> None:
         now, until = self._run.now(), time_or_duration(until, "until")
-        wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_duration(until, "until")
+        wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_delay(until, "until")
         if call.step in self._journal.saved:
             wake = self.renewed(call, self._journal.fields(call.step, "until", "sleep")["until"], wake)
         else:
@@ -164,7 +164,7 @@ class Waits:
     def deadline(self, timeout: Timeout) -> Micros:
         if isinstance(timeout := time_or_duration(timeout, "timeout"), datetime):
             return min(to_timestamp(timeout, "timeout"), NEVER)
-        return NEVER if timeout is None else self._run.now() + to_duration(timeout, "timeout")
+        return NEVER if timeout is None else self._run.now() + to_delay(timeout, "timeout")
 
     def begin(self, call: Call, name: str, deadline: Micros, *, is_message: bool = False) -> Micros:
         """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
