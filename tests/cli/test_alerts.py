@@ -157,6 +157,34 @@ def test_an_outage_is_sent_once_across_a_restart_and_then_resolved(app: Rota, ho
     assert "s3cret" not in (tmp_path / "log").read_text() + state.read_text() + json.dumps(alert)
 
 
+SIGNAL_AS_A_POOL_STARTS = """
+import signal, threading, time, rota
+app = rota.Rota("sqlite:///jobs.db")
+start = threading.Thread.start
+
+def start_and_signal(thread):
+    start(thread)
+    if thread.name.startswith({thread!r}):
+        signal.raise_signal(signal.SIGTERM)
+        time.sleep({hang})
+
+threading.Thread.start = start_and_signal
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("thread", "hang"), [("ThreadPoolExecutor", 0), ("rota-store", 3600)])
+def test_sigterm_ends_a_watcher_that_is_sending_or_hung(
+    app: Rota, hook: Webhook, tmp_path: Path, thread: str, hang: int
+) -> None:
+    app.named("greet").using(run_at=LONG_AGO).enqueue()
+    (tmp_path / "shop.py").write_text(SIGNAL_AS_A_POOL_STARTS.format(thread=thread, hang=hang))
+    arguments = command("check", "--app", "shop:app", "--watch", "50ms", "--for", "0", "--state", "state")
+    env = environment(ROTA_NOTIFY=f"json://{hook.address}/a")
+    subprocess.run(arguments, cwd=tmp_path, env=env, timeout=60, check=True)
+    assert len(hook.at("/a")) == (0 if hang else 1)
+
+
 @pytest.mark.slow
 def test_it_runs_from_manage_py(app: Rota, hook: Webhook, tmp_path: Path) -> None:
     app.named("greet").using(run_at=LONG_AGO).enqueue()

@@ -11,7 +11,8 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from types import FrameType
 from typing import Any, NoReturn
 
@@ -52,10 +53,7 @@ def unwind(error: BaseException, number: int) -> NoReturn:
 
     def repeat() -> None:
         time.sleep(0.01)
-        if sys.platform == "win32":
-            signal.raise_signal(number)
-        else:
-            os.kill(os.getpid(), number)
+        _send(number)
 
     def hook(unraisable: sys.UnraisableHookArgs) -> None:
         if getattr(unraisable.exc_value, "_rota_repeat", None) is repeat:
@@ -67,6 +65,46 @@ def unwind(error: BaseException, number: int) -> NoReturn:
     vars(error)["_rota_repeat"] = repeat  # a reference from the hook to the error would keep the program's frames alive
     sys.unraisablehook = hook
     raise error
+
+
+@contextmanager
+def postponing(number: int, seconds: float) -> Iterator[None]:
+    """Call the handler of a signal only after this block, or after `seconds`, or when the signal comes again.
+
+    Libraries do not expect an exception at any point. One inside `ThreadPoolExecutor.submit` leaves a thread that keeps the
+    process from ever exiting.
+    """
+    if threading.current_thread() is not threading.main_thread() or not callable(handler := signal.getsignal(number)):
+        yield
+        return
+    received = over = False
+
+    def repeat() -> None:
+        time.sleep(seconds)
+        if not over:
+            _send(number)
+
+    def postpone(_number: int, _frame: FrameType | None) -> None:
+        nonlocal received
+        received = True
+        signal.signal(number, handler)
+        _thread.start_new_thread(repeat, ())
+
+    signal.signal(number, postpone)
+    try:
+        yield
+    finally:
+        over = True
+        signal.signal(number, handler)
+    if received:
+        handler(number, None)
+
+
+def _send(number: int) -> None:
+    if sys.platform == "win32":
+        signal.raise_signal(number)
+    else:
+        os.kill(os.getpid(), number)
 
 
 def stop_signals() -> list[int]:

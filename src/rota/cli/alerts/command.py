@@ -17,7 +17,7 @@ import click
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.formats import format_duration, plural
-from rota._utils.os_signals import TERMINATE, exit_cleanly
+from rota._utils.os_signals import TERMINATE, exit_cleanly, postponing
 from rota.alerts.messages import Message, compose, compose_test
 from rota.alerts.state_file import StateFile, default_path
 from rota.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
@@ -32,6 +32,8 @@ from rota.rules.health import Problem, Severity
 
 log = logging.getLogger("rota.alerts")
 _DEFAULT_HOLD = 120.0
+_SHUTDOWN_GRACE = 3.0
+"""Seconds that a round has to finish after SIGTERM."""
 
 
 def run_alerts(
@@ -65,7 +67,8 @@ def run_alerts(
         watcher = Watcher(apps, check, timeout=timeout, policy=policy, compose=message, targets=targets, ping=ping, file=file)
         while True:
             next_round = monotonic() + options.interval
-            watcher.run_round()
+            with postponing(TERMINATE, _SHUTDOWN_GRACE):
+                watcher.run_round()
             time.sleep(max(0, next_round - monotonic()))
 
 
