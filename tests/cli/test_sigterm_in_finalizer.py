@@ -48,3 +48,32 @@ def test_the_program_ends(tmp_path, arguments, status):
     )
     assert ended.returncode == status, ended.stderr
     assert "Exception ignored" not in ended.stderr
+
+
+LATE_PROGRAM = """
+import os, signal, threading, time
+from rota._utils.os_signals import exit_cleanly
+
+class Garbage:
+    def __del__(self):
+        signal.raise_signal(signal.SIGTERM)
+
+def miss_the_main_thread(_pid, number, kill=os.kill):
+    os.kill = kill
+    time.sleep(0.1)
+    signal.pthread_kill(threading.get_ident(), number)
+
+os.kill = miss_the_main_thread
+signal.signal(signal.SIGTERM, exit_cleanly)
+try:
+    Garbage()
+    time.sleep(3600)
+finally:
+    time.sleep(1)
+    print("cleaned up")
+"""
+
+
+def test_the_signal_is_repeated_until_it_wakes_the_main_thread_and_no_longer():
+    ended = subprocess.run([sys.executable, "-c", LATE_PROGRAM], capture_output=True, text=True, timeout=PATIENCE)
+    assert (ended.returncode, ended.stdout) == (0, "cleaned up\n"), ended.stderr

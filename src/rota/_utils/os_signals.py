@@ -25,6 +25,9 @@ _installed: dict[int, tuple[Handler, Any]] = {}
 """For each signal, the handler installed here and the program's own."""
 _job_checks: list[Callable[[], object]] = []
 _forking = threading.local()
+_unhandled: dict[int, object] = {}
+"""The signals that are being repeated, each with the token of the thread that repeats it."""
+_REPEAT_INTERVAL = 0.25
 
 
 def install_handler(number: int, handler: Handler) -> Any:
@@ -49,20 +52,17 @@ def unwind(error: BaseException, number: int) -> NoReturn:
     A handler runs wherever the main thread is. In a `__del__` method or a weak reference's callback, its error goes only to
     `sys.unraisablehook`, and the program would run on.
     """
+    acknowledge(number)
     previous = sys.unraisablehook
 
-    def repeat() -> None:
-        time.sleep(0.01)
-        _send(number)
-
     def hook(unraisable: sys.UnraisableHookArgs) -> None:
-        if getattr(unraisable.exc_value, "_rota_repeat", None) is repeat:
+        if getattr(unraisable.exc_value, "_rota_repeat", None) is hook:
             sys.unraisablehook = previous
-            _thread.start_new_thread(repeat, ())  # `threading` takes locks that the interrupted code may hold
+            _repeat(number, _REPEAT_INTERVAL)
         else:
             previous(unraisable)
 
-    vars(error)["_rota_repeat"] = repeat  # a reference from the hook to the error would keep the program's frames alive
+    vars(error)["_rota_repeat"] = hook  # a reference from the hook to the error would keep the program's frames alive
     sys.unraisablehook = hook
     raise error
 
@@ -71,40 +71,57 @@ def unwind(error: BaseException, number: int) -> NoReturn:
 def postponing(number: int, seconds: float) -> Iterator[None]:
     """Call the handler of a signal only after this block, or after `seconds`, or when the signal comes again.
 
+    The handler must call `unwind`.
+
     Libraries do not expect an exception at any point. One inside `ThreadPoolExecutor.submit` leaves a thread that keeps the
     process from ever exiting.
     """
     if threading.current_thread() is not threading.main_thread() or not callable(handler := signal.getsignal(number)):
         yield
         return
-    received = over = False
-
-    def repeat() -> None:
-        time.sleep(seconds)
-        if not over:
-            _send(number)
+    received = False
 
     def postpone(_number: int, _frame: FrameType | None) -> None:
         nonlocal received
         received = True
         signal.signal(number, handler)
-        _thread.start_new_thread(repeat, ())
+        _repeat(number, seconds)
 
     signal.signal(number, postpone)
     try:
         yield
     finally:
-        over = True
         signal.signal(number, handler)
     if received:
         handler(number, None)
 
 
-def _send(number: int) -> None:
-    if sys.platform == "win32":
-        signal.raise_signal(number)
-    else:
-        os.kill(os.getpid(), number)
+def acknowledge(number: int) -> None:
+    """Stop repeating a signal, because its handler has run."""
+    _unhandled.pop(number, None)
+
+
+def _repeat(number: int, after: float) -> None:
+    """Send a signal to this process until its handler acknowledges it. A handler that has replaced that one gets it once.
+
+    Once is not enough: this thread often gets to run just as the main thread is about to block. A signal at that moment
+    interrupts nothing, and its handler waits for the blocking call to return.
+    """
+    handler = signal.getsignal(number)
+    _unhandled[number] = token = object()
+
+    def send() -> None:
+        time.sleep(after)
+        while _unhandled.get(number) is token:
+            if sys.platform == "win32":
+                signal.raise_signal(number)
+            else:
+                os.kill(os.getpid(), number)
+            if signal.getsignal(number) is not handler:
+                return
+            time.sleep(_REPEAT_INTERVAL)
+
+    _thread.start_new_thread(send, ())  # `threading` takes locks that the interrupted code may hold
 
 
 def stop_signals() -> list[int]:

@@ -7,7 +7,7 @@ import sys
 from types import FrameType
 
 from rota._utils.loops import running_loop
-from rota._utils.os_signals import TERMINATE, unwind
+from rota._utils.os_signals import TERMINATE, acknowledge, unwind
 from rota.tasks.current_job import running_job
 
 
@@ -35,6 +35,7 @@ class SigtermHandler:
 
     def __call__(self, number: int, _frame: FrameType | None) -> None:
         if (loop := running_loop()) is not None and running_job() is not None:
+            acknowledge(number)
             loop.call_soon_threadsafe(sys.exit, 128 + number)  # raised here, it would only fail the job
         else:
             unwind(SystemExit(128 + number), number)
