@@ -57,16 +57,10 @@ def test_twenty_kills_during_two_thousand_jobs_lose_none(app: Rota, fleet: Fleet
 def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rota, fleet: Fleet, ledger: Path) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
     harmless = app.named("quick").enqueue()
-    worker = fleet.worker(concurrency=1)
-
-    def supervised() -> bool:
-        nonlocal worker
-        if not worker.alive:
-            assert worker.wait() == -signal.SIGKILL
-            worker = fleet.worker(concurrency=1)
-        return deadly.refresh().status.final and harmless.refresh().status.final
-
-    eventually(supervised, within=PATIENCE)
+    for _ in range(3):
+        assert fleet.worker(concurrency=1).wait() == -signal.SIGKILL
+    fleet.worker(concurrency=1)
+    eventually(lambda: deadly.refresh().status.final and harmless.refresh().status.final)
     assert (deadly.status, deadly.attempt) == (State.FAILED, 3)
     assert "worker lost" in (deadly.reason or "")
     assert harmless.status is State.SUCCEEDED

@@ -17,7 +17,7 @@ from support.execution_log import account, starts
 from support.freeze import freeze
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
-from support.workers import eventually
+from support.workers import eventually, grown
 from worker.supervisor.conftest import Yard
 
 pytestmark = pytest.mark.slow_unless_smoke
@@ -71,6 +71,7 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(yard: Ya
     deadly = app.named("die").using(max_attempts=3).enqueue()
     parent = yard.start("--processes", "2", "--concurrency", "1")
     harmless = app.named("quick").enqueue()
+    grown(lambda: deadly.refresh().attempt, 3)
     eventually(lambda: deadly.refresh().status.final and harmless.refresh().status.final, within=PATIENCE)
     assert (deadly.status, deadly.attempt) == (State.FAILED, 3)
     assert "worker lost" in (deadly.reason or "")
