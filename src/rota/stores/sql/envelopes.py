@@ -112,6 +112,8 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
     """Settle the envelopes of one key."""
     run("brief_locks", {})
     run_steps(run, _lock_steps(group[0].key))
+    # The sender that had the lock may have added an envelope. Left behind, it could overtake these when they move again.
+    group = _abandoned(run("abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in group})}))
     run_steps(run, _move_steps(group, None, now, may_lock=True))
     undelivered = []
     for each in group:

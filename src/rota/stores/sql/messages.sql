@@ -62,6 +62,14 @@ where job in :ids and name like '%' || :name and stage <> 'abandoned'
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
+-- The abandoned envelopes of all jobs.
+{select_abandoned}
+
+-- name: abandoned_envelopes_of
+-- The abandoned envelopes of these jobs.
+{select_abandoned} and job in :ids
+
+-- fragment: select_abandoned
 -- The pending envelopes of the jobs that have ended, each with how its job ended and whether that is still stored.
 select cast(job as text), name || '', n + 0, result || '', arrival + 0,
        case when stage = 'abandoned' then outcome || '' else {ended_state} end,
