@@ -118,7 +118,8 @@ def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet,
         for harm in (restart, crash, restart):
             harm(frail_redis)
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-    eventually(lambda: len([said for said in frail_redis.clients().values() if "subscribe" in said]) == len(workers))
+    with frail_redis.client() as admin:
+        eventually(lambda: [count for _, count in admin.pubsub_numsub("{rota}:ring")] == [len(workers)])
     assert ended(workers)
 
 
