@@ -67,13 +67,17 @@ def test_another_worker_runs_the_async_jobs(app: Rota, gate: Gate) -> None:
     @app.task
     async def quick() -> None: ...
 
+    @app.task(queue="first")
+    def plain() -> None: ...
+
     with working(app, poll=600) as worker:
         blocks.enqueue()
         assert gate.reached()
         claimed = quick.enqueue()
-        with working(app, poll=600):
+        with working(app, poll=600, queues=["default"]):
             eventually(lambda: is_blocked(worker))
             assert (claimed.wait(PATIENCE).status, claimed.attempt) == (State.SUCCEEDED, 1)
+            plain.enqueue().wait(PATIENCE)  # uses up a claim that the first worker made before it noticed
             for _ in range(5):
                 assert (quick.enqueue().wait(PATIENCE).row.excused) == 0
         gate.open.set()
@@ -120,13 +124,14 @@ def test_async_hooks_of_sync_tasks_wait_for_the_loop(app: Rota, gate: Gate) -> N
     with working(app) as worker:
         blocks.enqueue()
         eventually(lambda: is_blocked(worker))
+        after.enqueue().wait(PATIENCE)  # uses up a claim that the worker made before it noticed
         job = before.enqueue()
         for _ in range(2):
             assert after.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         assert job.refresh().status is State.QUEUED
         gate.open.set()
-        eventually(lambda: len(loops) == 4)
-    assert loops == [loops[0]] * 4
+        eventually(lambda: len(loops) == 5)
+    assert loops == [loops[0]] * 5
 
 
 @pytest.mark.parametrize("ping_interval", [0.25, 600], ids=["after a missed ping", "before the first ping"])
