@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import time
 
+import rota.stores.postgres  # noqa: F401  # or the import would count toward the timeout of `pay_and_hang`
 from rota import Rota, current_job
 from support.effects import note_effect, transaction
 
