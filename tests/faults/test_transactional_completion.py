@@ -23,8 +23,9 @@ OPENING = 1_000
 POINTS = ("before the effects", "before the finish", "before the commit", "after the commit")
 """Where a transfer may kill its own process: everything that it does lies between two of these."""
 BY_THEMSELVES = 16
-FROM_OUTSIDE = 18
-STEP = TRANSFERS // 20
+"""At most: a transfer does not kill its process if another kill ends its first attempt."""
+FROM_OUTSIDE = 25
+STEP = TRANSFERS // (FROM_OUTSIDE + 2)
 """So many transfers come in after each kill from outside: none of these is too late."""
 
 
