@@ -109,6 +109,17 @@ def test_a_message_id_is_the_users_own(app, quote):
     assert [each.post(f"/v1/jobs/{job.id}/messages/turn?id=a").json()["added"] for each in clients] == [True, True, False]
 
 
+@pytest.mark.parametrize("shared", [[], ["key"]])
+def test_a_message_id_has_the_same_scope_on_both_routes(app, quote, shared):
+    client = Caller(app, actions=["enqueue", "signal"], shared=shared).client
+    body = {"name": "turn", "id": "a", "job": {"args": ["mine"], "options": {"key": "k"}}}
+    id = client.post("/v1/tasks/quote/messages", json=body).json()["id"]
+    assert not client.post(f"/v1/jobs/{id}/messages/turn?id=a").json()["added"]
+    assert app.get(id).post("turn", 1, id="a") == (not shared)
+    refused = [client.post("/v1/tasks/quote/messages", json=body | {"id": ""}), client.post(f"/v1/jobs/{id}/messages/turn?id=")]
+    assert [each.status_code for each in refused] == [422, 422]
+
+
 def test_a_grant_can_list_its_options(app, quote):
     caller = Caller(app, options=["delay"])
     refused = caller.post(delay=1, priority=9)

@@ -154,6 +154,15 @@ def test_an_encoding_of_the_callers(postgres_shop: Shop) -> None:
     assert postgres_shop.found() == ([], [1])
 
 
+def test_an_async_connection_sends_text_that_its_encoding_lacks(postgres_shop: Shop) -> None:
+    async def main() -> None:
+        async with await psycopg.AsyncConnection.connect(postgres_shop.url, client_encoding="latin1") as connection:
+            await postgres_shop.send_receipt.using(connection=connection, key="☃").aenqueue(1)
+
+    asyncio.run(main())
+    assert [job.key for job in postgres_shop.app.jobs()] == ["☃"]
+
+
 def test_an_earlier_error_in_the_callers_pipeline_is_raised_unchanged(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         with pytest.raises(psycopg.errors.UndefinedColumn), connection.pipeline():

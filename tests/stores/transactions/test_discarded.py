@@ -21,7 +21,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 from starlette.testclient import TestClient
 
-from rota.errors import JobNotFound
+from rota.errors import JobNotFound, StoreUnavailable
 from rota.testing import fresh_store
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Own, Undone, an_async_engine, an_engine
@@ -179,6 +179,25 @@ def test_a_commit_by_a_block_or_by_sql_is_quiet(postgres_shop: Shop, reports: Re
         shop.send_receipt.using(connection=session).enqueue(2)
         session.execute(text("commit"))
     assert (reports(), shop.found()) == ([], ([], [1, 2]))
+
+
+@pytest.mark.parametrize(
+    "driver", [("postgres", "psycopg"), ("postgres", "psycopg, async"), ("sqlite", "aiosqlite")], ids=lambda pair: pair[1]
+)
+def test_a_close_reports_only_the_jobs_that_it_discards(shop: Shop, on: Any, reports: Reports) -> None:
+    async def use(own: Own) -> None:
+        for number, (name, end) in enumerate([("kept", "commit"), ("undone", "rollback")]):
+            await own.enqueue(shop.app.named(name).using(connection=own.connection), number)
+            # Rota must not see the next transaction begin, or it forgets the job without asking the database.
+            for statement in [end, "begin"] if shop.url.startswith("sqlite") else [f"{end} and chain"]:
+                await own.run(statement)
+        await own.enqueue(shop.app.named("lost").using(connection=own.connection), 2)
+        await call(own, "close")
+        with pytest.raises(StoreUnavailable, match=r"your connection to .* does not work"):
+            await own.enqueue(shop.send_receipt.using(connection=own.connection), 3)
+
+    on(use)
+    assert (["(lost)" in report for report in reports()], shop.found()) == ([True], ([], [0]))
 
 
 def test_a_session_that_is_never_closed_is_reported(sqlite_shop: Shop, reports: Reports) -> None:

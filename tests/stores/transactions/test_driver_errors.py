@@ -167,11 +167,17 @@ def test_statements_that_the_driver_prepared_and_somebody_discarded(postgres_sho
     assert postgres_shop.found() == ([], [1])
 
 
-def test_a_connection_that_is_closed(postgres_shop: Shop) -> None:
-    with psycopg.connect(postgres_shop.url) as connection:
-        pass
-    with pytest.raises(StoreUnavailable, match=r"your connection to Postgres does not work .*closed"):
-        postgres_shop.send_receipt.using(connection=connection).enqueue(1)
+@pytest.mark.parametrize("name", ["psycopg", "psycopg, async", "asyncpg"])
+def test_a_connection_that_is_closed(name: str, postgres_shop: Shop) -> None:
+    opener, blocking = POSTGRES[name]
+
+    async def main() -> None:
+        async with opener(postgres_shop.url) as own:
+            pass
+        with pytest.raises(StoreUnavailable, match=r"your connection to Postgres does not work .*closed"):
+            await own.enqueue(postgres_shop.send_receipt.using(connection=own.connection), 1)
+
+    driven(main(), blocking)
 
 
 def test_a_role_with_privileges_enqueues_and_one_without_gets_an_error(

@@ -30,6 +30,10 @@ class AiosqliteConnection:
         return Activity.OPEN if self.native.in_transaction else Activity.NONE
 
     async def acheck(self, dialect: Dialect) -> None:
+        try:
+            await self.aactivity()
+        except ValueError as error:  # aiosqlite's error for a closed connection
+            raise dialect.meaning(sqlite3.ProgrammingError(error)) from error
         await self._execute(dialect.check(None), dialect)
 
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:

@@ -95,6 +95,17 @@ class Envelopes:
         assert ([link.result for link in links], unread(store, job.id)) == (["2", "3"], ["4"] * (ending == "succeeded"))
         assert {send(store, 0, id).posted for id in "123"} == {Posted.DUPLICATE}
 
+    def test_messages_of_several_names_are_handed_over_in_the_order_of_their_arrival(self, store: Store) -> None:
+        store = having(store, "post_to_key")
+        job = started(store, worker := join(store))
+        for value, name in enumerate("zaza", 2):
+            send(store, value, inbox=inbox_name(name))
+        finish(store, worker, job, Succeeded())
+        settle(store)
+        [successor] = claim(store, worker)
+        links = sorted(store.unread_messages(successor.id, 9), key=lambda link: link.arrival or 0)
+        assert [link.result for link in links] == ["2", "3", "4", "5"]
+
     def test_a_later_message_does_not_overtake_those_that_are_handed_over(self, store: Store) -> None:
         store = having(store, "post_to_key")
         job = started(store, worker := join(store), 2, 3)
