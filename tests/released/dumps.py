@@ -46,9 +46,10 @@ def loaded_postgres(server: Any, release: str = FIRST) -> Iterator[str]:
 @contextmanager
 def loaded_redis(server: Any, release: str = FIRST) -> Iterator[str]:
     """Yield the URL of the recorded keys, and delete them afterwards. The dump holds bytes as Latin-1 text."""
-    with server.client(encoding="latin-1") as client:
+    with server.client(encoding="latin-1") as client, client.pipeline(transaction=False) as pipeline:
         for command in recorded("redis", release):
-            client.execute_command(*command)
+            pipeline.execute_command(*command)
+        pipeline.execute()
     try:
         yield server.url(prefix=NAMESPACE)
     finally:

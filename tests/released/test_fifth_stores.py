@@ -20,7 +20,7 @@ def opened(request, tmp_path):
         yield studio, {name: app.get(id) for name, id in stored["ids"].items()}
 
 
-def test_every_job_with_steps_goes_on_where_it_was(opened):
+def test_every_job_goes_on_with_its_steps_and_lost_attempts(opened):
     studio, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")
@@ -30,6 +30,9 @@ def test_every_job_with_steps_goes_on_where_it_was(opened):
     assert ends == RESULTS
     assert sorted(studio.effects) == ["back", "label", "ship", "square 3", "square 4", "square 6"]
     assert [name for name in RESULTS for step in jobs[name].steps() if step.kind == "warning"] == []
+
+    claimed = studio.claim_crash(3, studio.app.now())
+    assert (claimed.id, claimed.attempt, claimed.losses) == (jobs["crash"].id, 3, 2)
 
 
 def test_the_arguments_of_its_values_and_errors_are_still_compared(opened):
@@ -44,9 +47,3 @@ def test_the_arguments_of_its_values_and_errors_are_still_compared(opened):
     studio.amount = approved
     studio.app.drain(queues=["strict"])
     assert ({jobs[name].refresh().status for name in STRICT}, studio.effects) == ({"succeeded"}, [])
-
-
-def test_a_job_keeps_its_lost_attempts(opened):
-    studio, jobs = opened
-    claimed = studio.claim_crash(3, studio.app.now())
-    assert (claimed.id, claimed.attempt, claimed.losses) == (jobs["crash"].id, 3, 2)

@@ -30,7 +30,7 @@ def test_every_job_with_steps_goes_on_where_it_was(opened):
     assert [name for name in RESULTS for step in jobs[name].steps() if step.kind == "warning"] == []
 
 
-def test_every_item_runs_in_its_batch_and_at_its_time(opened):
+def test_items_keep_their_batches_and_times_and_jobs_their_logs_and_audit_records(opened):
     bureau, jobs = opened
 
     def calls_after(seconds):
@@ -46,8 +46,5 @@ def test_every_item_runs_in_its_batch_and_at_its_time(opened):
     assert calls_after(100) == [["delayed"]]
     assert [jobs[name].refresh().result() for name in ("rated", "retried", "follows")] == ["RATED", "RETRIED", "PENDING"]
 
-
-def test_logs_and_audit_records_are_kept(opened):
-    bureau, jobs = opened
     assert [line.text for line in jobs["greet"].logs()] == ["hello, Ada"]
     assert [(each.user, each.action) for each in bureau.app.audit_log(job=jobs["parent"].id)] == [("ops", "edit")]

@@ -20,11 +20,8 @@ def shop(kind, request, tmp_path):
             yield shop
 
 
-def test_the_store_opens_whole(shop, kind):
+def test_the_store_opens_whole_and_every_workflow_goes_on(shop, kind):
     assert differences(recorded(f"{kind}-contents", SECOND)["contents"], shop.contents()) == []
-
-
-def test_every_workflow_goes_on_where_it_was(shop, kind):
     jobs = {label: shop.app.get(id) for label, id in recorded(f"{kind}-contents", SECOND)["ids"].items()}
     assert shop.square.using(key="index", delay=300, replace=True).enqueue(15) == jobs["debounced"]
     jobs["failed gather"].retry()

@@ -21,7 +21,7 @@ def opened(request, tmp_path):
         yield theatre, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-def test_every_job_with_steps_goes_on_where_it_was(opened):
+def test_every_job_goes_on_with_its_steps_its_cause_and_its_split_batch(opened):
     theatre, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")
@@ -35,6 +35,11 @@ def test_every_job_with_steps_goes_on_where_it_was(opened):
     assert {jobs[name].refresh().status for name in STRICT} == {"succeeded"}
     assert sorted(theatre.effects) == ["back", "label", "play 3", "ship", "square 3", "square 4", "square 6"]
     assert [name for name in results for step in jobs[name].steps() if step.kind == "warning"] == []
+
+    assert jobs["orphan"].row.cancelled_by == jobs["sold out"].id
+    assert [attempt.cause for attempt in theatre.app.store.attempts(jobs["polite"].id)] == ["call_failed"]
+    theatre.app.drain(queues=["seats"])
+    assert (jobs["polite"].refresh().status, jobs["polite"].attempt) == ("succeeded", 1)
 
 
 def test_keys_sizes_and_retentions_still_apply(opened):
@@ -58,15 +63,6 @@ def test_keys_sizes_and_retentions_still_apply(opened):
         without_tasks.purge(succeeded=0)
     kept = {job.id for job in app.jobs(status="succeeded")}
     assert (jobs["receipt"].id in kept, jobs["ticket"].id in kept) == (True, False)
-
-
-def test_a_split_batch_stays_split_and_causes_are_kept(opened):
-    theatre, jobs = opened
-    assert jobs["orphan"].row.cancelled_by == jobs["sold out"].id
-    assert [attempt.cause for attempt in theatre.app.store.attempts(jobs["polite"].id)] == ["call_failed"]
-    theatre.clock.move(minutes=16)
-    theatre.app.drain(queues=["seats"])
-    assert (jobs["polite"].refresh().status, jobs["polite"].attempt) == ("succeeded", 1)
 
 
 def test_schedules_keep_their_bounds_zones_and_keys(opened):

@@ -32,14 +32,12 @@ def shop(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[
             yield shop
 
 
-def test_the_store_opens_whole(shop: Shop, kind: str, ids: dict[str, str]) -> None:
+def test_the_store_opens_whole_with_its_keys_pauses_and_overrides(shop: Shop, kind: str, ids: dict[str, str]) -> None:
     assert {shop.app.get(id).status for id in ids.values()} == set(State)
     assert differences(recorded(f"{kind}-contents")["contents"], shop.contents()) == []
     assert shop.app.get(ids["succeeded"]).result() == {"text": "done", "tenant": None}
     assert shop.app.get(ids["running"]).progress.done == 3
 
-
-def test_keys_pauses_and_overrides_still_apply(shop: Shop, ids: dict[str, str]) -> None:
     assert shop.echo.using(key="order-1").enqueue("duplicate").id == ids["queued"]
     assert shop.echo.using(key="order-2", key_until="started").enqueue("duplicate").id == ids["scheduled"]
     shop.clock.move(minutes=5)  # past the rate in the code, within the override

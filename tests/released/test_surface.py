@@ -6,6 +6,7 @@ import pickle
 import pkgutil
 import re
 from collections.abc import Iterator
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -19,15 +20,19 @@ from released.surface import breaks, describe
 
 SURFACE = recorded("surface")
 EXCEPTIONS = recorded("exceptions")
-SURFACES = {release: recorded("surface", release) for release in RELEASES}
 
 
-@pytest.mark.parametrize(("release", "path"), [(release, path) for release in RELEASES for path in SURFACES[release]])
-def test_a_module_has_its_names_with_compatible_signatures(release: str, path: str) -> None:
-    module, names = import_module(path), SURFACES[release][path]
-    assert [name for name in names if not hasattr(module, name)] == []
-    found = [breaks(old, describe(getattr(module, name)), f"{path}.{name}") for name, old in names.items()]
-    assert [line for lines in found for line in lines] == []
+def test_each_module_has_its_names_with_compatible_signatures() -> None:
+    @cache
+    def described(path: str, name: str) -> dict[str, Any]:
+        return describe(getattr(import_module(path), name))
+
+    for release in RELEASES:
+        names = [(path, name, old) for path, module in recorded("surface", release).items() for name, old in module.items()]
+        assert [f"{path}.{name}" for path, name, _ in names if not hasattr(import_module(path), name)] == [], release
+        assert [line for path, name, old in names for line in breaks(old, described(path, name), f"{path}.{name}")] == [], (
+            release
+        )
 
 
 def test_django_names_metrics_and_routes_are_still_there() -> None:
@@ -68,9 +73,9 @@ def test_a_public_exception_keeps_its_stored_name(path: str) -> None:
     assert stored_name(pkgutil.resolve_name(path)) == EXCEPTIONS[path]
 
 
-@pytest.mark.parametrize("path", PRIVATE)
-def test_a_private_exception_keeps_its_stored_name(path: str) -> None:
-    assert [stored_name(cls) for cls in exception_classes()].count(EXCEPTIONS[path]) == 1
+def test_private_exceptions_keep_their_stored_names() -> None:
+    names = [stored_name(cls) for cls in exception_classes()]
+    assert [path for path in PRIVATE if names.count(EXCEPTIONS[path]) != 1] == []
 
 
 def exception_classes() -> Iterator[type[BaseException]]:
