@@ -139,10 +139,10 @@ def record_redis() -> None:
 
 
 def fill(kind: str, url: str) -> None:
-    from released import FIFTH, FIRST, FOURTH, SECOND, THIRD
+    from released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD
 
     programs = {FIRST: "shop:Shop", SECOND: "workshop:Workshop", THIRD: "agency:Agency", FOURTH: "bureau:Bureau"}
-    program = (programs | {FIFTH: "studio:Studio"}).get(COMMIT, "theatre:Theatre")
+    program = (programs | {FIFTH: "studio:Studio", SIXTH: "theatre:Theatre"}).get(COMMIT, "market:Market")
     shop = pkgutil.resolve_name(f"released.{program}")(url, Path("outbox"))
     with closing(shop.app):
         write(f"{kind}-contents", {"ids": shop.fill(), "contents": shop.contents()})

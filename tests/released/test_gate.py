@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sqlite3
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -18,7 +19,7 @@ from released import HERE
 from rota import Rota, State, current_job
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
-from rota.stores.base.gates import LAST_RELEASE, SIGNALS, Gate
+from rota.stores.base.gates import ENVELOPES, LAST_RELEASE, SIGNALS, Gate
 from rota.testing.contract.helpers import having, join
 from support.newer_schema import GO_ON, migrated
 from support.stores import fresh_url
@@ -132,15 +133,23 @@ def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app:
 
 
 def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
-    def needs() -> int:
-        with closing(open_store(shared_url)) as store:
-            return int(store._database.read("needs", {})[0][0])  # type: ignore[attr-defined]
+    def needs(store: Any) -> int:
+        return int(store._database.read("needs", {})[0][0])
 
-    assert needs() == LAST_RELEASE.schema
-    with Rota(shared_url) as app:
-        having(app.store, "require").require(Gate(schema=LAST_RELEASE.schema + 1, layout=0))
-    migrated(shared_url, GO_ON)
-    assert needs() == LAST_RELEASE.schema + 1
+    with closing(open_store(shared_url)) as store:
+        assert needs(store) == LAST_RELEASE.schema
+        having(store, "require").require(Gate(schema=LAST_RELEASE.schema + 1, layout=0))
+        migrated(shared_url, GO_ON)
+        assert needs(store) == LAST_RELEASE.schema + 1
+
+
+def test_a_message_to_a_key_raises_the_required_version_of_tables_that_need_no_migration(tmp_path: Path) -> None:
+    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
+        app.migrate()
+        with closing(sqlite3.connect(tmp_path / "jobs.db", isolation_level=None)) as connection:
+            connection.execute("update rota_migrations set needs = 34")  # as 0.4.0 leaves them
+            app.task(name="cart")(lambda: None).using(key="ada").post("item", 1)
+            assert connection.execute("select max(needs) from rota_migrations").fetchone() == (ENVELOPES.schema,)
 
 
 @pytest.mark.parametrize("store_url", ["redis"], indirect=True)

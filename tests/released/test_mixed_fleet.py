@@ -9,11 +9,13 @@ from zipfile import ZipFile
 import pytest
 
 from released import HERE, RELEASES
-from rota import NotSupported, __version__
+from rota import __version__
 from rota.model.context_facts import TIMEOUT
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
+[WHEEL] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
+OLD = WHEEL.name.split("-")[1]
 PROGRAM = """
 from rota import Limit, Rota, __version__, current_job
 
@@ -33,54 +35,36 @@ def flow(other: str) -> list[str]:
 """
 
 
+@pytest.fixture(scope="module")
+def release(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("release")
+    with ZipFile(WHEEL) as files:
+        files.extractall(folder)
+    return folder
+
+
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
 @pytest.mark.slow
-def test_each_worker_runs_the_children_of_the_other_and_finishes_its_jobs(store_url, tmp_path):
-    [wheel] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
-    with ZipFile(wheel) as files:
-        files.extractall(tmp_path / "release")
+def test_each_worker_runs_the_children_of_the_other_and_finishes_its_jobs(store_url, release, tmp_path):
     (tmp_path / "flows.py").write_text(PROGRAM.format(url=store_url))
     program = runpy.run_path(str(tmp_path / "flows.py"))
-    old, new = wheel.name.split("-")[1], __version__
-    command = [sys.executable, "-m", "rota", "worker", "--app", "flows:app", "--queues", "old"]
-    environment = os.environ | {"PYTHONPATH": str(tmp_path / "release")}
+    old, new = OLD, __version__
+    command = [sys.executable, "-m", "rota", "worker", "--app", "flows:app", "--queues", "old", "--name", "old", "--lease", "6"]
+    environment = os.environ | {"PYTHONPATH": str(release)}
     with program["app"] as app:
-        jobs = [program["flow"].using(queue=own).enqueue(other) for own, other in (("old", "new"), ("new", "old"))]
+        jobs = [program["flow"].using(queue=own, key=own).enqueue(other) for own, other in (("old", "new"), ("new", "old"))]
         with subprocess.Popen(command, cwd=tmp_path, env=environment) as worker, working(app, queues=["new"]):
             try:
                 eventually(lambda: len(app.store.signal_waits(10)) == 2, within=PATIENCE)
                 for job, queue in zip(jobs, ("new", "old"), strict=True):
                     job.edit(queue=queue)
-                    job.post("inbox", "hello")
+                    program["flow"].using(key=job.row.key).post("inbox", "hello", args=("unused",))
                 results = [job.wait(PATIENCE).result() for job in jobs]
+                app.stop_workers("old")
+                assert worker.wait(PATIENCE) == 0
             finally:
                 worker.kill()
     assert results == [[old, new, "hello", new], [new, old, "hello", old]]
-
-
-@pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
-@pytest.mark.slow
-def test_a_worker_that_takes_no_requests_goes_on_and_is_named(store_url, tmp_path, caplog):
-    [wheel] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
-    with ZipFile(wheel) as files:
-        files.extractall(tmp_path / "release")
-    (tmp_path / "flows.py").write_text(PROGRAM.format(url=store_url))
-    program = runpy.run_path(str(tmp_path / "flows.py"))
-    command = [sys.executable, "-m", "rota", "worker", "--app", "flows:app", "--name", "old"]
-    environment = os.environ | {"PYTHONPATH": str(tmp_path / "release")}
-    with program["app"] as app, working(app, name="new", lease=3):
-        eventually(app.workers)
-        with subprocess.Popen(command, cwd=tmp_path, env=environment) as worker:
-            try:
-                eventually(lambda: len(app.workers()) == 2)
-                with pytest.raises(NotSupported, match=r"^worker old cannot be asked"):
-                    app.quiet_workers("*")
-                app.quiet_workers("new", wait=True, timeout=PATIENCE)
-                app.pause("*")
-                assert "worker old will go on claiming jobs" in caplog.text
-                assert program["child"].enqueue("x").wait(PATIENCE).result() == wheel.name.split("-")[1]
-            finally:
-                worker.kill()
 
 
 SCHEDULED = """
@@ -101,11 +85,8 @@ def save() -> None:
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
 @pytest.mark.parametrize("saved_by", ["old", "new"])
 @pytest.mark.slow
-def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_options(store_url, tmp_path, saved_by):
-    [wheel] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
-    with ZipFile(wheel) as files:
-        files.extractall(tmp_path / "release")
-    old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(tmp_path / "release")}}
+def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_options(store_url, release, tmp_path, saved_by):
+    old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(release)}}
 
     def deploy(priority):
         (tmp_path / f"ticks{priority}.py").write_text(SCHEDULED.format(url=store_url, priority=priority))
@@ -124,7 +105,7 @@ def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_o
     command = [sys.executable, "-m", "rota", "worker", "--app", "ticks2:app"]
     with deploy(2)["app"] as app, subprocess.Popen(command, **old) as worker:
         try:
-            check_run(app, 2, wheel.name.split("-")[1])
+            check_run(app, 2, OLD)
         finally:
             worker.terminate()
     with deploy(3)["app"] as app, working(app):

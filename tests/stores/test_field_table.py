@@ -81,7 +81,7 @@ def test_a_store_of_the_first_release_is_refused_each_later_option(name):
 @pytest.mark.parametrize("dialect", ["sqlite", "postgres"])
 def test_triggers_carry_each_field_that_the_last_release_does_not_know(dialect):
     """`CARRIED` in test_unknown_fields.py has an example."""
-    scripts = "".join(text for number, _, text in migrations(dialect) if number > 34)
+    scripts = "".join(text for number, _, text in migrations(dialect) if number > 37)
     added = set(re.findall(r"alter table rota_history\s+add column (\w+)", scripts))
     for name in added.intersection(fields(Is.UNFINISHED | Is.FINISHED)):
         for table in ("rota_jobs", "rota_history"):

@@ -8,7 +8,7 @@ local TASK_VERSIONS_VERSION = 7
 
 local ENVELOPES_VERSION = 8
 
-local LAST_RELEASE_VERSION = 7
+local LAST_RELEASE_VERSION = 8
 
 local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
 
