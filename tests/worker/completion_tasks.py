@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import time
 
-import rota.stores.postgres  # noqa: F401  # or the import would count toward the timeout of `pay_and_hang`
 from rota import Rota, current_job
 from support.effects import note_effect, transaction
 
@@ -37,7 +36,7 @@ def pay_and_leave(url: str) -> int:
     os._exit(3)
 
 
-@app.task(name="pay_and_hang", isolated=True, keep_result=True, retry=0, timeout=1.0)
+@app.task(name="pay_and_hang", isolated=True, keep_result=True, retry=0, timeout=0.1)
 def pay_and_hang(url: str) -> int:
     _pay(url)
     while True:

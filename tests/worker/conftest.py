@@ -11,6 +11,9 @@ import pytest
 from rota import Rota
 from support import never_imported
 from worker import isolated_tasks
+from worker.timers import start_timeout
+
+__all__ = ["start_timeout"]  # a fixture
 
 
 @pytest.fixture(autouse=True)

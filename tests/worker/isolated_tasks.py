@@ -68,7 +68,7 @@ def end_by(how: str) -> None:
             os.kill(os.getpid(), 9)
 
 
-@app.task(isolated=True, timeout=1.0, retry=0, max_attempts=2)
+@app.task(isolated=True, timeout=0.1, retry=0, max_attempts=2)
 def overrun(ledger: str) -> None:
     with noted(ledger):
         while True:
@@ -121,7 +121,7 @@ def ask_supplier() -> None:
     time.sleep(60)
 
 
-@app.task(isolated=True, timeout=8, max_attempts=1)
+@app.task(isolated=True, timeout=0.1, max_attempts=1)
 def hangs_with_ballast() -> int:
     ballast = b"x" * 400_000_000
     ask_supplier()

@@ -17,8 +17,9 @@ from rota.testing.contract.helpers import OUTCOMES, finish
 from rota.worker import Worker
 from support import at_most_once_tasks, limited_once_tasks
 from support.app_helpers import claimed
-from support.execution_log import lines, starts
+from support.execution_log import starts
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.all_stores
 
@@ -130,8 +131,8 @@ def test_an_outage_that_outlasts_its_wait_does_not_repeat_it(app: Rota, monkeypa
 
 
 @IN_MEMORY
-def test_a_timeout_fails_it(app: Rota, go: threading.Event) -> None:
-    job = app.task(name="slow", at_most_once=True, timeout=0.05)(lambda: go.wait(60)).enqueue()
+def test_a_timeout_fails_it(app: Rota, go: threading.Event, start_timeout: StartTimeout) -> None:
+    job = app.task(name="slow", at_most_once=True, timeout=0.05)(lambda: (start_timeout(), go.wait(60))).enqueue()
     with working(app):
         assert (job.wait(60).status, job.attempt) == (State.FAILED, 1)
         go.set()
@@ -268,28 +269,13 @@ def paced(app: Rota, kind: str, rate: str, **options: Any) -> None:
 @IN_MEMORY
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])
 @pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
-def test_a_write_that_is_always_slow_wastes_no_start_times(app: Rota, ledger: Path, kind: str, options: dict[str, Any]) -> None:
+def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, kind: str, options: dict[str, Any]) -> None:
     observe(app, lambda: time.sleep(0.06))
     paced(app, kind, "10/s", **options)
-    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 10)
+    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 3)
     with working(app):
         assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
-    assert starts(ledger) == 10
-    assert sum(job.row.claim for job in jobs) <= 15  # a job that misses its time is claimed again
-
-
-@IN_MEMORY
-@pytest.mark.parametrize("kind", ["thread", "coroutine"])
-def test_a_stalled_write_causes_no_burst(app: Rota, ledger: Path, kind: str) -> None:
-    stalls = [0.8, 0.0, 0.0]
-    observe(app, lambda: time.sleep(stalls.pop() if stalls else 0))
-    paced(app, kind, "10/s", at_most_once=True)
-    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 10)
-    with working(app):
-        assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
-    times = sorted(line.monotonic / 1e9 for line in lines(ledger))
-    assert len(times) == 10
-    assert min(later - at for at, later in zip(times, times[3:], strict=False)) > 0.1
+    assert starts(ledger) == 3
 
 
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])

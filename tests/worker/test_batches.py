@@ -16,6 +16,7 @@ import pytest
 
 from dashboard.shop import client_of, post, text
 from rota import Abandon, ArgumentsError, Blueprint, ConfigError, Limit, Retry, Rota, current_job
+from rota.execution.attempt import Attempt
 from rota.testing import Clock
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -516,11 +517,12 @@ def test_a_call_is_interrupted_only_when_all_its_items_are_cancelled(app):
         assert [job.wait(PATIENCE).status for job in jobs] == ["cancelled"] * 2
 
 
-def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory):
+def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory, start_timeout):
     seen, go = [], threading.Event()
 
     @memory.batch(size=3, wait=HOUR, timeout=0.05, max_attempts=1)
     def index(numbers: list[int]) -> None:
+        start_timeout()
         go.wait(30)
         seen.extend(job.id for job in current_job().batch)
 
@@ -549,7 +551,13 @@ def test_the_dashboard_enqueues_and_edits_one_item(memory):
 
 
 @pytest.mark.slow
-def test_an_isolated_batch_that_hangs_is_killed_and_split():
+def test_an_isolated_batch_that_hangs_is_killed_and_split(monkeypatch):
+    start_clock = Attempt.start_clock
+
+    def time_only_what_hangs(attempt, timed=True, overseer=None):
+        start_clock(attempt, timed and any("-1" in each.job.args for each in (attempt, *attempt.others)), overseer)
+
+    monkeypatch.setattr(Attempt, "start_clock", time_only_what_hangs)
     with batch_tasks.app as app, working(app, concurrency=1):
         together = [job.wait(60) for job in many(batch_tasks.invert, [1, 2, 4, 5])]
         assert [(job.result(), job.row.claim) for job in together] == [(1, 1), (0.5, 1), (0.25, 1), (0.2, 1)]

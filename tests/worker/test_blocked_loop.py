@@ -10,11 +10,13 @@ import pytest
 
 from rota import Rota, current_job
 from rota.model import State
+from rota.tasks.current_job import attempt_of
 from rota.worker.runners import loop_watchdog
 from stores.test_custom_stores import MakeApp, make_app
 from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker.blocked_loop import Gate, gate, is_blocked, sooner
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
 
@@ -134,29 +136,52 @@ def test_async_hooks_of_sync_tasks_wait_for_the_loop(app: Rota, gate: Gate) -> N
     assert loops == [loops[0]] * 5
 
 
-@pytest.mark.parametrize("ping_interval", [0.25, 600], ids=["after a missed ping", "before the first ping"])
-def test_a_timeout_waits_while_another_job_blocks_the_loop(
-    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, ping_interval: float
+def test_a_timeout_waits_for_a_blocked_loop_before_the_first_ping(
+    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
-    monkeypatch.setattr(loop_watchdog, "_PING_INTERVAL", ping_interval)
+    monkeypatch.setattr(loop_watchdog, "_PING_INTERVAL", 600)
     began = threading.Event()
 
-    @app.task(timeout=1, max_attempts=1)
+    @app.task(timeout=0.1, max_attempts=1)
     async def sound() -> None:
         began.set()
         await asyncio.to_thread(gate.open.wait, PATIENCE)
-        if ping_interval < 1:
-            await asyncio.sleep(0.2)  # the rest of its time is still there
 
-    @app.task(timeout=1, max_attempts=1)
+    @app.task(timeout=0.1, max_attempts=1)
     async def blocks() -> None:
         gate.block()
 
     with working(app):
         job = sound.enqueue()
         assert began.wait(PATIENCE)
-        assert blocks.enqueue().wait(PATIENCE).reason == "timed out after 1 s"
-        assert job.refresh().status is State.RUNNING
+        blocked = blocks.enqueue()
+        assert gate.reached()
+        attempt = start_timeout(job)
+        start_timeout(blocked)
+        assert blocked.wait(PATIENCE).reason == "timed out after 0.1 s"
+        assert (job.refresh().status, attempt.stop) == (State.RUNNING, None)
+        gate.open.set()
+        job.wait(PATIENCE)
+
+
+def test_a_job_gets_back_the_time_for_which_another_blocks_the_loop(app: Rota, gate: Gate) -> None:
+    attempts = []
+
+    @app.task(timeout=PATIENCE, max_attempts=1)
+    async def sound() -> None:
+        attempts.append(attempt_of(current_job()))
+        await asyncio.to_thread(gate.open.wait, PATIENCE)
+
+    @app.task
+    async def blocks() -> None:
+        gate.block()
+
+    with working(app):
+        job = sound.enqueue()
+        [attempt] = eventually(lambda: attempts)
+        deadline = attempt.deadline
+        blocks.enqueue()
+        eventually(lambda: attempt.deadline > deadline + 0.7)
         gate.open.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
@@ -265,9 +290,12 @@ def test_no_more_run_than_there_are_slots_once_the_loop_returns_again(app: Rota,
         eventually(lambda: slots.free == 3)
 
 
-def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_on(app: Rota, gate: Gate) -> None:
+def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_on(
+    app: Rota, gate: Gate, start_timeout: StartTimeout
+) -> None:
     @app.task(timeout=0.2, max_attempts=1)
     async def blocks() -> None:
+        start_timeout()
         gate.block()
 
     @app.task
@@ -277,7 +305,7 @@ def test_a_task_function_that_blocks_past_its_time_out_fails_and_its_slot_goes_o
         blocked = blocks.enqueue()
         assert gate.reached()
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert (blocked.refresh().status, blocked.reason) == (State.FAILED, "timed out after 0.2 s")
+        assert (blocked.wait(PATIENCE).status, blocked.reason) == (State.FAILED, "timed out after 0.2 s")
         gate.open.set()
         eventually(lambda: not is_blocked(worker))
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED

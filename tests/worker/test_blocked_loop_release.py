@@ -15,6 +15,7 @@ from rota.worker.runners import loop_watchdog
 from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker.blocked_loop import Gate, gate, is_blocked, sooner
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
 
@@ -27,8 +28,10 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("impatient")
-def test_a_worker_that_stays_blocked_past_the_timeout_exits_and_blames_only_that_job(app: Rota, gate: Gate) -> None:
-    began = threading.Event()
+def test_a_worker_that_stays_blocked_past_the_timeout_exits_and_blames_only_that_job(
+    app: Rota, gate: Gate, start_timeout: StartTimeout
+) -> None:
+    began, plain_began = threading.Event(), threading.Event()
 
     @app.task(max_attempts=1, concurrency=1)
     async def sound() -> None:
@@ -37,16 +40,21 @@ def test_a_worker_that_stays_blocked_past_the_timeout_exits_and_blames_only_that
 
     @app.task(at_most_once=True)
     def plain() -> None:
+        plain_began.set()
         eventually(lambda: worker.health().problem == "shutting down")
 
     @app.task(timeout=0.2, max_attempts=1)
     async def blocks() -> None:
+        start_timeout()
         gate.block()
 
-    with working(app, shutdown_timeout=2) as worker:
+    with working(app, shutdown_timeout=PATIENCE) as worker:
         waiting, running = sound.enqueue(), plain.enqueue()
         assert began.wait(PATIENCE)
+        assert plain_began.wait(PATIENCE)
         blocked = blocks.enqueue()
+        running.wait(PATIENCE)
+        worker.request_stop(0)  # the shutdown has begun, and would wait for the async job
         assert worker.wait(PATIENCE)
     assert f"(job {blocked.id}) still blocks the event loop" in str(worker.trouble)
     assert blocked.refresh().reason == "timed out after 0.2 s"
@@ -73,11 +81,11 @@ def test_a_worker_exits_if_what_an_ended_job_left_blocks_the_loop(app: Rota, gat
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
-@pytest.mark.usefixtures("impatient")
+@pytest.mark.usefixtures("impatient", "start_timeout")
 def test_a_job_without_a_timeout_may_block_on_and_those_with_one_are_released(app: Rota, gate: Gate) -> None:
     began = threading.Event()
 
-    @app.task(timeout=2, max_attempts=1)
+    @app.task(timeout=0.5, max_attempts=1)
     async def sound() -> None:
         began.set()
         await asyncio.to_thread(gate.open.wait, PATIENCE)
@@ -117,12 +125,13 @@ def test_a_job_that_waits_for_the_record_of_its_start_is_released(app: Rota, gat
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("own_loop", [False, True])
 def test_an_embedded_worker_restarts_on_the_same_loop(
-    app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, own_loop: bool
+    app: Rota, gate: Gate, caplog: pytest.LogCaptureFixture, own_loop: bool, start_timeout: StartTimeout
 ) -> None:
     loops = []
 
     @app.task(timeout=0.2, max_attempts=1)
     async def blocks() -> None:
+        start_timeout()
         loops.append(asyncio.get_running_loop())
         gate.block()
 
@@ -155,11 +164,12 @@ def test_an_embedded_worker_restarts_on_the_same_loop(
 
 @pytest.mark.parametrize("recovers", [True, False])
 def test_a_burst_does_not_end_well_while_async_jobs_are_due(
-    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, recovers: bool
+    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, recovers: bool, start_timeout: StartTimeout
 ) -> None:
     @app.task(timeout=0.2, max_attempts=1)
     async def blocks() -> None:
         quick.enqueue()
+        start_timeout()
         gate.block()
 
     @app.task(name="quick")
@@ -178,7 +188,11 @@ def test_a_burst_does_not_end_well_while_async_jobs_are_due(
     assert (job.status, worker.trouble is None) == (State.SUCCEEDED if recovers else State.QUEUED, recovers)
 
 
-def test_a_stop_releases_what_has_not_begun_although_the_loop_is_blocked(app: Rota, gate: Gate) -> None:
+def test_a_stop_releases_what_has_not_begun_although_the_loop_is_blocked(
+    app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 10 * PATIENCE)  # only the stop releases the jobs
+
     @app.task
     async def blocks() -> None:
         gate.block()

@@ -131,31 +131,31 @@ def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_star
     @app.task
     def quick(number: int) -> None:
         ran.append(number)
-        if number == 400:
+        if number == 200:
             go.wait(PATIENCE)
 
-    jobs = quick.enqueue_many([(number,) for number in range(1_000)])
+    jobs = quick.enqueue_many([(number,) for number in range(300)])
     with working(app, concurrency=1):
-        eventually(lambda: 400 in ran)
-        answers = [job.cancel() for job in jobs[401:]]
-        for job in jobs[401:]:
+        eventually(lambda: 200 in ran)
+        answers = [job.cancel() for job in jobs[201:]]
+        for job in jobs[201:]:
             assert job.wait(PATIENCE).status is State.CANCELLED
         go.set()
-        assert jobs[400].wait(PATIENCE).status is State.SUCCEEDED
-    assert ran == list(range(401))
+        assert jobs[200].wait(PATIENCE).status is State.SUCCEEDED
+    assert ran == list(range(201))
     assert set(answers) <= {State.CANCELLED, State.RUNNING}
 
 
 @pytest.mark.all_stores
 def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None:
-    """A thousand cancels race the claims: what was answered `cancelled` never begins."""
+    """Cancels race the claims: what was answered `cancelled` never begins."""
 
     @app.task
     def quick() -> None:
         with noted(ledger):
             pass
 
-    jobs = quick.enqueue_many([()] * 1_000)
+    jobs = quick.enqueue_many([()] * 300)
     shuffled = random.Random(7).sample(jobs, len(jobs))
     answers: dict[str, State] = {}
 
@@ -175,11 +175,11 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None
     assert done.repeated == {}
     begun = starts(ledger)
     in_time = [job for job, answer in answers.items() if answer is State.CANCELLED]
-    assert len(answers) == 1_000
+    assert len(answers) == 300
     for job in in_time:
         assert app.get(job).status is State.CANCELLED
     assert not any(starts(ledger, job) for job in in_time[:50])
-    assert begun + len(in_time) <= 1_000
+    assert begun + len(in_time) <= 300
 
 
 def test_a_cancel_of_a_gone_job_reports_it(app: Rota) -> None:

@@ -16,6 +16,7 @@ from rota import Job, Rota
 from rota.model import State
 from rota.worker import Worker
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
@@ -168,7 +169,7 @@ def test_a_worker_whose_heartbeat_cannot_even_log_ends(store_url: str) -> None:
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 def test_a_worker_whose_slots_are_all_kept_by_task_functions_without_end_ends(
-    app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, start_timeout: StartTimeout
 ) -> None:
     """It would claim for ever what it can never begin; whoever started it starts another."""
     monkeypatch.setattr("rota.worker.dispatch.timeouts.ALL_BLOCKED_TIMEOUT", 0.3)
@@ -176,6 +177,7 @@ def test_a_worker_whose_slots_are_all_kept_by_task_functions_without_end_ends(
 
     @app.task(timeout=0.1, max_attempts=1)
     def stuck() -> None:
+        start_timeout()
         go.wait(30)
 
     @app.task

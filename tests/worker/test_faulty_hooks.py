@@ -15,6 +15,7 @@ from rota._utils.clock import SECOND
 from rota.worker import Worker
 from support.patience import PATIENCE
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 
 def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
@@ -38,7 +39,9 @@ def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, ca
 
 
 @pytest.mark.parametrize("why", ["its time is up", "it is cancelled", "the worker shuts down"])
-def test_a_task_function_does_not_begin_once_its_attempt_is_over(app: Rota, go: threading.Event, why: str) -> None:
+def test_a_task_function_does_not_begin_once_its_attempt_is_over(
+    app: Rota, go: threading.Event, why: str, start_timeout: StartTimeout
+) -> None:
     """A hook before it took that long."""
     begun, passed = threading.Event(), threading.Event()
     bodies: list[str] = []
@@ -62,6 +65,7 @@ def test_a_task_function_does_not_begin_once_its_attempt_is_over(app: Rota, go: 
         job = t.enqueue()
         assert begun.wait(PATIENCE)
         if why == "its time is up":
+            start_timeout(job)
             job.wait(PATIENCE)
         elif why == "it is cancelled":
             job.cancel()

@@ -11,7 +11,9 @@ from collections.abc import Iterator
 import pytest
 
 from rota import Rota, Snooze, current_job
+from support.patience import PATIENCE
 from support.workers import working
+from worker.timers import StartTimeout
 
 
 @pytest.fixture(autouse=True)
@@ -22,7 +24,7 @@ def _no_collector() -> Iterator[None]:
 
 
 @pytest.mark.parametrize("hooked", [False, True])
-def test_variables_are_freed_however_the_task_ends(hooked: bool) -> None:
+def test_variables_are_freed_however_the_task_ends(hooked: bool, start_timeout: StartTimeout) -> None:
     held: dict[tuple[str, str], weakref.ref[set[int]]] = {}
     seen_by_hook = []
 
@@ -43,12 +45,16 @@ def test_variables_are_freed_however_the_task_ends(hooked: bool) -> None:
 
         def plain(how: str) -> None:
             held["plain", how] = weakref.ref(large := {1})
+            if how == "timeout":
+                start_timeout()
             while how == "timeout" and not current_job().should_stop:
                 time.sleep(0.01)
             end(how if large else "")
 
         async def coroutine(how: str) -> None:
             held["coroutine", how] = weakref.ref(large := {1})
+            if how == "timeout":
+                start_timeout()
             await asyncio.sleep(60 if how == "timeout" else 0)
             end(how if large else "")
 
@@ -61,7 +67,7 @@ def test_variables_are_freed_however_the_task_ends(hooked: bool) -> None:
             task.enqueue_many([("retry",), ("group",), ("snooze",)])
             app.task(name=f"timed {function.__name__}", retry=3600, timeout=0.2)(function).enqueue("timeout")
         with working(app):
-            deadline = time.monotonic() + 20
+            deadline = time.monotonic() + PATIENCE
             while (len(held) < 10 or any(ref() for ref in list(held.values()))) and time.monotonic() < deadline:
                 time.sleep(0.01)
             assert (len(held), [name for name, ref in held.items() if ref()]) == (10, [])

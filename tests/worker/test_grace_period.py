@@ -11,6 +11,7 @@ import pytest
 from rota import Rota
 from rota._utils.clock import machine_now
 from rota.model import State
+from rota.rules import leases
 from rota.worker import Worker
 from support.app_helpers import claimed
 from support.fault_proxy import FaultProxy
@@ -38,12 +39,14 @@ RESCUERS = pytest.mark.parametrize("rescue", [only_full(Rota.run_one), Rota.drai
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 @RESCUERS
 def test_a_worker_that_returns_after_its_lease_keeps_its_job(
-    app: Rota, store_url: str, go: threading.Event, rescue: Callable[[Rota], object]
+    app: Rota, store_url: str, go: threading.Event, rescue: Callable[[Rota], object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    grace = leases.grace
+    monkeypatch.setattr(leases, "grace", lambda worker: 60 * grace(worker))  # that of a lease of a minute
     begun = threading.Event()
     with FaultProxy.before(store_url) as proxy, Rota(proxy.url) as distant, ThreadPoolExecutor() as threads:
         distant.task(name="export", max_attempts=1)(lambda: (begun.set(), go.wait(PATIENCE)))
-        with working(distant, lease=3) as worker:
+        with working(distant, lease=1) as worker:
             job = distant.send("export")
             assert begun.wait(PATIENCE)
             proxy.silence()

@@ -19,6 +19,7 @@ from rota.model import ClaimRequest, WorkerRow
 from support.execution_log import noted, starts
 from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
+from worker.timers import StartTimeout
 
 said: ContextVar[str] = ContextVar("said", default="nothing")
 
@@ -144,12 +145,15 @@ def test_a_job_that_its_task_function_finished_in_its_own_transaction_is_reporte
     assert told == ["within"]
 
 
-def test_a_task_function_that_runs_on_after_its_time_out_is_reported_once(app: Rota, go: threading.Event) -> None:
+def test_a_task_function_that_runs_on_after_its_time_out_is_reported_once(
+    app: Rota, go: threading.Event, start_timeout: StartTimeout
+) -> None:
     told: list[FailedAttempt] = []
     app.on_failure(lambda job, failure: told.append(failure))
 
     @app.task(timeout=0.1, max_attempts=1)
     def slow() -> None:
+        start_timeout()
         go.wait(PATIENCE)
         raise ValueError("too late")
 

@@ -18,6 +18,7 @@ from rota.model import ClaimRequest, State, WorkerRow
 from rota.stores.sql.channel import SqlChannel
 from support.patience import PATIENCE
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.all_stores(quick=True)
 
@@ -210,7 +211,7 @@ def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("outcome", ["fails", "times out", "is released", "is cancelled"])
-def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str) -> None:
+def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, start_timeout: StartTimeout) -> None:
     begun = threading.Event()
 
     @app.task(concurrency=1, max_attempts=1, timeout=0.3 if outcome == "times out" else None)
@@ -221,6 +222,8 @@ def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str) ->
             begun.set()
             if outcome == "fails":
                 raise ValueError("it broke")
+            if outcome == "times out":
+                start_timeout()
             await asyncio.sleep(PATIENCE)
 
     job = narrow.enqueue(True)
@@ -248,7 +251,7 @@ def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None
             raise Retry(after=0.6, limit=True)
 
     jobs = call.enqueue_many([()] * 3)
-    with working(app):
+    with working(app, concurrency=1, prefetch=0):  # no second job starts before the first has reported
         for job in jobs:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
     rows = sorted(app.store.get([job.id for job in jobs]), key=lambda row: row.claimed_at or 0)

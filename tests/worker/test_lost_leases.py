@@ -18,6 +18,7 @@ from rota.stores.sql.store import SqlStore
 from support.execution_log import account, note, noted, starts
 from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.all_stores(quick=True)
 
@@ -28,9 +29,16 @@ SHORT = 1.5
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
 def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone(
-    store_url: str, ledger: Path, kind: str, caplog: pytest.LogCaptureFixture
+    store_url: str,
+    ledger: Path,
+    kind: str,
+    caplog: pytest.LogCaptureFixture,
+    start_timeout: StartTimeout,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The time-out of the first attempt and the loss of its lease come together, and its retry policy takes its time."""
+    for name in ("_POLICY_TIMEOUT", "_INTERRUPT_GRACE"):
+        monkeypatch.setattr(f"rota.worker.dispatch.timeouts.{name}", PATIENCE)
     ending, end, go = threading.Event(), threading.Event(), threading.Event()
 
     def slow_policy(attempt: int, error: BaseException) -> float:
@@ -51,6 +59,8 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
         other.task(name="slow")(plain)
         with working(first, concurrency=1, lease=LEASE):
             job = first.send("slow")
+            eventually(lambda: starts(ledger) == 1)
+            start_timeout(job)
             assert ending.wait(PATIENCE)
             assert rescue_all(first) == [job.id]
             with working(other, concurrency=1, lease=LEASE) as heir:

@@ -14,6 +14,7 @@ from support.effects import Connection, connect, conninfo_of, effects, note_effe
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
 
@@ -32,20 +33,23 @@ def test_the_worker_waits_for_no_transaction_that_a_task_function_left_open(post
         @app.task(retry=0)
         def forget() -> None:
             if current_job().attempt == 1:
-                own = kept[current_job().id] = connect(postgres_url)
+                own = connect(postgres_url)
                 note_effect(own, current_job().id)
                 current_job().finish_within(own)
+                kept[current_job().id] = own
                 raise ValueError("and never committed")
 
         @app.task
         def other() -> None:
             pass
 
-        with working(app, lease=1.5):
+        with working(app, lease=6):
             jobs = [forget.enqueue(), forget.enqueue()]
             eventually(lambda: len(kept) == 2)
+            [row] = app.workers()
+            eventually(lambda: app.workers()[0].lease_until > row.lease_until)
             for _ in range(3):
-                assert other.enqueue().wait(10).status is State.SUCCEEDED
+                assert other.enqueue().wait(PATIENCE).status is State.SUCCEEDED
             assert {job.refresh().status for job in jobs} == {State.RUNNING}
             for own in kept.values():
                 getattr(own, end)()
@@ -129,7 +133,9 @@ def test_a_rescue_does_not_wait_for_an_open_transaction(postgres_url: str) -> No
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(postgres_url: str) -> None:
+def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(
+    postgres_url: str, start_timeout: StartTimeout
+) -> None:
     with Rota(postgres_url) as app:
 
         @app.task(max_attempts=1)
@@ -138,10 +144,11 @@ def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(p
                 await own.execute(b"insert into effects (job) values (%s)", [current_job().id])
                 await current_job().afinish_within(own)
                 if lingers:
+                    start_timeout()
                     await asyncio.Event().wait()
 
         with working(app):
-            paid, late = pay.enqueue(False), pay.using(timeout=0.5).enqueue(True)
+            paid, late = pay.enqueue(False), pay.using(timeout=0.05).enqueue(True)
             assert (paid.wait(PATIENCE).status, late.wait(PATIENCE).status) == (State.SUCCEEDED, State.FAILED)
         assert "timed out" in str(late.reason)
     assert effects(postgres_url) == [paid.id]

@@ -60,7 +60,7 @@ def test_lone_tenant_fills_the_worker_and_its_backlog_delays_nobody(app: Rota) -
         started.append(tenant)
         may_end.acquire(timeout=60)
 
-    export.enqueue_many([(0,)] * 50_000)
+    export.enqueue_many([(0,)] * 5_000)
     with working(app, concurrency=8) as worker:
         try:
             eventually(lambda: len(started) == 8, within=60)

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 
 import pytest
 
 from rota import Rota
-from rota._utils.clock import machine_now
+from rota._utils.clock import SECOND, machine_now, monotonic
 from rota.model import State
 from rota.stores.base.gates import Gate
 from support.app_helpers import claimed
@@ -31,12 +30,12 @@ def test_it_finishes_its_running_job_and_claims_no_other(
         assert began.wait(PATIENCE)  # a job that is only claimed would be released
         waiting = app.send("export")
         app.store.require(FUTURE)
-        past_lease = time.monotonic() + 1.1
+        past_lease, shut_out_at = machine_now() + SECOND, monotonic()
         eventually(lambda: "install a newer Rota here" in caplog.text)
         if reconnects:
             worker._dispatcher._reconciler.begin()
-        eventually(lambda: time.monotonic() > past_lease)
-        assert app.store.lost(10, machine_now() - 300_000).lost == []
+        eventually(lambda: worker._registration.renewed_at > shut_out_at + 1)
+        assert app.store.lost(10, past_lease).lost == []
         assert worker.health().live
         go.set()
         assert worker.wait(PATIENCE)

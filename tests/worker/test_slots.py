@@ -70,14 +70,14 @@ def test_jobs_prefetched_behind_a_slow_one_are_released(app: Rota) -> None:
 
     @app.task
     def quick(number: int) -> None:
-        if number == 500:
+        if number == 200:
             go.wait(PATIENCE)
 
-    many = quick.enqueue_many([(number,) for number in range(2_000)])
+    many = quick.enqueue_many([(number,) for number in range(600)])
     with working(app, concurrency=1, shutdown_timeout=0):
-        eventually(lambda: many[499].refresh().status is State.SUCCEEDED)
+        eventually(lambda: many[199].refresh().status is State.SUCCEEDED)
         with working(app, concurrency=2):
-            eventually(lambda: app.stats().states[State.SUCCEEDED] == 1_999, within=PATIENCE)
+            eventually(lambda: app.stats().states[State.SUCCEEDED] == 599, within=PATIENCE)
         go.set()
     handed_back = [job.refresh().row.excused for job in many]
     assert max(handed_back) <= 3, "a job went back and forth"

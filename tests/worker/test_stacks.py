@@ -10,19 +10,22 @@ import pytest
 
 from rota import MoveRefused, Rota
 from rota.stores.shared.usage import usage_of
+from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
 
-released = threading.Event()
+asked, released = threading.Event(), threading.Event()
 
 
 def ask_supplier():
     password = "hunter" + "2"
+    asked.set()
     released.wait(30)
     return password
 
 
 async def await_supplier():
+    asyncio.get_running_loop().call_soon(asked.set)
     await asyncio.sleep(30)
 
 
@@ -40,6 +43,7 @@ async def in_executor():
 
 @pytest.fixture(autouse=True)
 def held():
+    asked.clear()
     released.clear()
     yield
     released.set()
@@ -65,22 +69,29 @@ def test_each_job_shows_its_own_stack_without_variables(store_url, monkeypatch):
             jobs[1].wait(30)
 
 
-def test_a_coroutine_that_blocks_its_loop_shows_the_blocking_call(app):
+def test_a_coroutine_that_blocks_its_loop_shows_the_blocking_call(app, start_timeout):
     @app.task(timeout=0.2, max_attempts=1)
     async def blocking():
-        threading.Timer(1, released.set).start()
         ask_supplier()
         await asyncio.sleep(30)
 
     with working(app):
-        [attempt] = blocking.enqueue().wait(30).attempts()
+        job = blocking.enqueue()
+        assert asked.wait(PATIENCE)
+        running = start_timeout(job)
+        eventually(lambda: running.interrupted)
+        released.set()
+        [attempt] = job.wait(PATIENCE).attempts()
     assert "in ask_supplier" in attempt.failure.trace
 
 
 @pytest.mark.parametrize(("function", "innermost"), [(in_thread, "ask_supplier"), (in_child_task, "await_supplier")])
-def test_a_timeouts_traceback_is_the_stack_at_that_moment(app, function, innermost):
+def test_a_timeouts_traceback_is_the_stack_at_that_moment(app, function, innermost, start_timeout):
     with working(app):
-        [attempt] = app.task(timeout=0.2, max_attempts=1)(function).enqueue().wait(30).attempts()
+        job = app.task(timeout=0.2, max_attempts=1)(function).enqueue()
+        assert asked.wait(PATIENCE)
+        start_timeout(job)
+        [attempt] = job.wait(PATIENCE).attempts()
         released.set()
     assert f"in {innermost}" in attempt.failure.trace
     assert attempt.failure.trace.endswith("TimeoutError: timed out after 0.2 s")
@@ -91,7 +102,7 @@ def test_a_garbage_collection_while_stacks_are_read_neither_deadlocks_nor_crashe
 
 
 @pytest.mark.slow
-def test_an_isolated_job_shows_its_stack_and_its_memory_counts_as_the_workers(isolated, monkeypatch):
+def test_an_isolated_job_shows_its_stack_and_its_memory_counts_as_the_workers(isolated, monkeypatch, start_timeout):
     monkeypatch.setattr("rota.worker.history.FLUSH_INTERVAL", 0.1)
     with working(isolated):
         [before] = eventually(lambda: usage_of(isolated.store, isolated.workers())).values()
@@ -99,4 +110,5 @@ def test_an_isolated_job_shows_its_stack_and_its_memory_counts_as_the_workers(is
         eventually(lambda: job.refresh().status == "running")
         eventually(lambda: "in ask_supplier" in job.stack(30))
         eventually(lambda: usage_of(isolated.store, isolated.workers())[before.worker].memory > before.memory + 200_000_000)
+        start_timeout(job)
         assert "in ask_supplier" in job.wait(30).attempts()[0].failure.trace

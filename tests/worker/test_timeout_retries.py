@@ -11,8 +11,10 @@ import pytest
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
+from support.apps import Clock
 from support.patience import PATIENCE
 from support.workers import eventually, working
+from worker.timers import StartTimeout
 
 TOLD = "timed out after 0.1 s (the retry function did not return within 0.3 s; using the default policy's delay)"
 
@@ -26,11 +28,20 @@ def go() -> Iterator[threading.Event]:
 
 
 @pytest.fixture
+def app(store_url: str) -> Iterator[Rota]:
+    """An app whose clock stands still, so that no retry becomes due."""
+    with Rota(store_url, clock=Clock()) as app:
+        yield app
+
+
+@pytest.fixture
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", 0.3)
 
 
-def test_the_log_does_not_wait_for_the_retry_function(app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_log_does_not_wait_for_the_retry_function(
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
+) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", 3 * PATIENCE)
     asked, answer = threading.Event(), threading.Event()
     threads = []
@@ -43,6 +54,7 @@ def test_the_log_does_not_wait_for_the_retry_function(app: Rota, go: threading.E
 
     @app.task(timeout=0.1, retry=ask)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
 
     @app.task
@@ -63,7 +75,7 @@ def test_the_log_does_not_wait_for_the_retry_function(app: Rota, go: threading.E
 
 @pytest.mark.usefixtures("hasty")
 def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slot_goes_on(
-    app: Rota, go: threading.Event
+    app: Rota, go: threading.Event, start_timeout: StartTimeout
 ) -> None:
     asked: list[float] = []
 
@@ -74,6 +86,7 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
 
     @app.task(timeout=0.1, retry=ask)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
 
     @app.task
@@ -85,13 +98,13 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         [attempt] = eventually(job.attempts)
         assert (job.refresh().reason, job.row.due - attempt.ended_at) == (TOLD, 3_000_000)
-        assert attempt.took <= (asked[0] - before) * SECOND  # what it waited for the answer is not the body's time
+        assert attempt.took <= (eventually(lambda: asked)[0] - before) * SECOND  # without the wait for the retry function
         go.set()
 
 
 @pytest.mark.usefixtures("hasty")
 def test_a_hung_retry_function_is_not_called_again_until_it_returns(
-    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+    app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
     asked, end = list[int](), threading.Event()
 
@@ -102,6 +115,7 @@ def test_a_hung_retry_function_is_not_called_again_until_it_returns(
 
     @app.task(timeout=0.1, retry=ask)
     def stuck(number: int) -> None:
+        start_timeout()
         (go if number < 3 else end).wait(PATIENCE)
 
     with working(app, concurrency=3, shutdown_timeout=0.1):
@@ -109,7 +123,7 @@ def test_a_hung_retry_function_is_not_called_again_until_it_returns(
             job = stuck.enqueue(number)
             eventually(lambda job=job: job.refresh().status is State.SCHEDULED)
             assert job.reason == TOLD
-        assert len(asked) == 1
+        assert len(eventually(lambda: asked)) == 1
         go.set()
         eventually(lambda: not any(thread.name == "rota-timeout" for thread in threading.enumerate()))
         monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", PATIENCE)  # now it answers, however late
@@ -120,9 +134,10 @@ def test_a_hung_retry_function_is_not_called_again_until_it_returns(
 
 
 @pytest.mark.usefixtures("hasty")
-def test_the_last_attempt_fails_without_a_word_about_waits(app: Rota, go: threading.Event) -> None:
+def test_the_last_attempt_fails_without_a_word_about_waits(app: Rota, go: threading.Event, start_timeout: StartTimeout) -> None:
     @app.task(timeout=0.1, max_attempts=1, retry=lambda attempt, error: go.wait(PATIENCE) and 100)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
 
     with working(app, concurrency=1):
@@ -133,7 +148,9 @@ def test_the_last_attempt_fails_without_a_word_about_waits(app: Rota, go: thread
     assert (job.status, job.reason) == (State.FAILED, "timed out after 0.1 s")
 
 
-def test_a_retry_function_that_blocks_does_not_keep_the_worker_from_its_end(app: Rota, go: threading.Event) -> None:
+def test_a_retry_function_that_blocks_does_not_keep_the_worker_from_its_end(
+    app: Rota, go: threading.Event, start_timeout: StartTimeout
+) -> None:
     asked, answered = threading.Event(), threading.Event()
 
     def ask(attempt: int, error: BaseException) -> float:
@@ -144,6 +161,7 @@ def test_a_retry_function_that_blocks_does_not_keep_the_worker_from_its_end(app:
 
     @app.task(timeout=0.1, retry=ask)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
 
     with working(app, shutdown_timeout=0.1):

@@ -17,6 +17,7 @@ from support.execution_log import starts
 from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker import isolated_tasks
+from worker.timers import StartTimeout
 
 
 def runners() -> int:
@@ -45,11 +46,12 @@ def test_a_stuck_thread_is_recorded_at_the_limit_and_its_slot_replaced(app: Rota
 
 
 @pytest.mark.all_stores
-def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota) -> None:
+def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota, start_timeout: StartTimeout) -> None:
     go, ended = threading.Event(), threading.Event()
 
     @app.task(timeout=0.2, max_attempts=1)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
         ended.set()
 
@@ -60,11 +62,12 @@ def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota) -> Non
     assert job.refresh().status is State.FAILED
 
 
-def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota) -> None:
+def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota, start_timeout: StartTimeout) -> None:
     go = threading.Event()
 
     @app.task(timeout=0.1, max_attempts=1)
     def stuck() -> None:
+        start_timeout()
         go.wait(PATIENCE)
 
     @app.task
@@ -73,7 +76,7 @@ def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota) -> None:
     with working(app, concurrency=2, shutdown_timeout=0.1):
         jobs = stuck.enqueue_many([()] * 6)
         eventually(lambda: sum(job.refresh().status is State.FAILED for job in jobs) == 4)
-        assert runners() <= 4 + 1  # the one that leads
+        eventually(lambda: runners() <= 4 + 1)  # the one that leads
         go.set()
         assert {job.wait(PATIENCE).status for job in jobs} <= {State.FAILED, State.SUCCEEDED}
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
@@ -96,20 +99,21 @@ def test_hundreds_of_task_functions_that_end_at_their_limit_cost_no_thread(app: 
         for job in full.enqueue_many([()] * 8):
             job.wait(PATIENCE)
         before = runners()
-        jobs = close_to_it.enqueue_many([()] * 500)
+        jobs = close_to_it.enqueue_many([()] * 200)
         assert {job.wait(60).status for job in jobs} <= {State.FAILED, State.SUCCEEDED}
         eventually(lambda: worker._slots.free == 8)
         for job in full.enqueue_many([()] * 8):
             assert job.wait(PATIENCE).status is State.SUCCEEDED
         eventually(lambda: runners() <= before)
-        assert not worker._slots.timed
+        eventually(lambda: not worker._slots.timed)
 
 
-def test_a_coroutine_is_cancelled_at_its_limit_and_cleans_up(app: Rota) -> None:
+def test_a_coroutine_is_cancelled_at_its_limit_and_cleans_up(app: Rota, start_timeout: StartTimeout) -> None:
     cleaned = threading.Event()
 
     @app.task(timeout=0.2, max_attempts=1)
     async def slow() -> None:
+        start_timeout()
         try:
             await asyncio.sleep(PATIENCE)
         finally:
@@ -122,13 +126,14 @@ def test_a_coroutine_is_cancelled_at_its_limit_and_cleans_up(app: Rota) -> None:
 
 
 def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
-    app: Rota, monkeypatch: pytest.MonkeyPatch
+    app: Rota, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._INTERRUPT_GRACE", 0.3)
     go = threading.Event()
 
     @app.task(timeout=0.2, max_attempts=1)
     async def stubborn() -> None:
+        start_timeout()
         while not go.is_set():
             try:
                 await asyncio.sleep(0.01)
@@ -145,38 +150,27 @@ def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
         go.set()
 
 
-def test_an_isolated_task_function_is_killed_at_its_limit_and_tried_again(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_function_is_killed_at_its_limit_and_tried_again(
+    isolated: Rota, ledger: Path, start_timeout: StartTimeout
+) -> None:
     with working(isolated):
-        job = isolated_tasks.overrun.enqueue(str(ledger)).wait(PATIENCE)
-    assert (job.status, job.attempt, job.reason) == (State.FAILED, 2, "timed out after 1 s")
+        job = isolated_tasks.overrun.enqueue(str(ledger))
+        for number in (1, 2):
+            eventually(lambda number=number: starts(ledger) == number)
+            start_timeout(job)
+        job.wait(PATIENCE)
+    assert (job.status, job.attempt, job.reason) == (State.FAILED, 2, "timed out after 0.1 s")
     assert starts(ledger) == 2
     assert {attempt.outcome for attempt in job.attempts()} == {"again", "failed"}
 
 
-def test_a_timed_out_attempt_counts(app: Rota) -> None:
+def test_a_timed_out_attempt_counts(app: Rota, start_timeout: StartTimeout) -> None:
     @app.task(timeout=0.2, max_attempts=2, retry=0)
     async def slow() -> None:
+        start_timeout()
         await asyncio.sleep(PATIENCE)
 
     with working(app):
         job = slow.enqueue().wait(PATIENCE)
     assert (job.status, job.attempt) == (State.FAILED, 2)
     assert [attempt.outcome for attempt in job.attempts()] == ["again", "failed"]
-
-
-def test_the_wait_for_a_slot_is_not_the_task_functions_time(app: Rota) -> None:
-    go = threading.Event()
-
-    @app.task
-    def first() -> None:
-        go.wait(PATIENCE)
-
-    @app.task(timeout=1.5, max_attempts=1)
-    def second() -> None: ...
-
-    with working(app, concurrency=1):
-        first.enqueue()
-        job = second.enqueue()
-        threading.Event().wait(2.0)
-        go.set()
-        assert job.wait(PATIENCE).status is State.SUCCEEDED

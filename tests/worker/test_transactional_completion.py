@@ -15,6 +15,7 @@ from support.effects import connect, effects, note_effect, prepare, ready, trans
 from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 from worker import completion_tasks
+from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.all_stores
 
@@ -281,7 +282,7 @@ def test_a_success_that_is_not_kept_goes_with_the_next_purge(store_url: str, cap
 
 
 def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
-    app: Rota, store_url: str, caplog: pytest.LogCaptureFixture
+    app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, start_timeout: StartTimeout
 ) -> None:
     go = threading.Event()
 
@@ -290,6 +291,7 @@ def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
         with transaction(store_url) as own:
             note_effect(own, current_job().id)
             current_job().finish_within(own)
+        start_timeout()
         go.wait(PATIENCE)
 
     with working(app):
@@ -299,12 +301,15 @@ def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
     assert (job.refresh().status, effects(store_url)) == (State.SUCCEEDED, [job.id])
 
 
-def test_a_task_function_that_was_given_up_cannot_finish_its_job(app: Rota, store_url: str) -> None:
+def test_a_task_function_that_was_given_up_cannot_finish_its_job(
+    app: Rota, store_url: str, start_timeout: StartTimeout
+) -> None:
     over = threading.Event()
     raised: list[BaseException] = []
 
     @app.task(timeout=0.2, max_attempts=1)
     def pay() -> None:
+        start_timeout()
         over.wait(PATIENCE)
         with transaction(store_url) as own:
             note_effect(own, current_job().id)
@@ -351,12 +356,16 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
 
 @pytest.mark.parametrize("task", ["pay", "pay_and_fail", "pay_and_leave", "pay_and_hang"])
 @pytest.mark.quick_cases("pay$|fail")
-def test_a_task_function_in_a_process_of_its_own_finishes_its_job(store_url: str, task: str) -> None:
+def test_a_task_function_in_a_process_of_its_own_finishes_its_job(
+    store_url: str, task: str, start_timeout: StartTimeout
+) -> None:
     completion_tasks.app.url = store_url
     with completion_tasks.app as app, working(app):
         job: Job[int] = app.named(task).enqueue(store_url)
-        assert job.wait(30).status is State.SUCCEEDED
+        assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert job.result() == 7
+        if task == "pay_and_hang":
+            start_timeout(job)
         # The worker has heard how the body ended.
-        eventually(lambda: app.named("pay").enqueue(store_url).wait(30))
+        eventually(lambda: app.named("pay").enqueue(store_url).wait(PATIENCE))
     assert effects(store_url).count(job.id) == 1

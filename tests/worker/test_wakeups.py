@@ -82,12 +82,12 @@ def test_a_backlog_does_not_hide_a_queue_that_is_new(app: Rota) -> None:
     @app.task
     def steady() -> None:
         begun.set()
-        time.sleep(0.02)
+        time.sleep(0.1)
 
     @app.task
     def urgent() -> None: ...
 
-    steady.enqueue_many([()] * 4_000)  # which take longer than the test waits
+    steady.enqueue_many([()] * 1_200)  # which take longer than the test waits
     with working(app, **SELDOM, concurrency=2, shutdown_timeout=0.5):
         assert begun.wait(PATIENCE)
         assert urgent.using(queue="quite new", priority=100).enqueue().wait(PATIENCE).status is State.SUCCEEDED

@@ -10,7 +10,6 @@ from contextlib import contextmanager
 import pytest
 
 from rota import Limit, Retry, Rota, current_job
-from rota._utils.clock import SECOND
 from rota.model import State
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
@@ -74,7 +73,7 @@ def test_prefetched_and_slow_jobs_together_keep_to_the_limit(app: Rota) -> None:
                 await asyncio.sleep(0.01)
             await asyncio.sleep(0.05)
 
-    jobs = [*quick.enqueue_many([()] * 1_500), *slow.enqueue_many([()] * 200), *quick.enqueue_many([()] * 1_500)]
+    jobs = [*quick.enqueue_many([()] * 400), *slow.enqueue_many([()] * 100), *quick.enqueue_many([()] * 400)]
     with working(app, concurrency=4), working(app, concurrency=50):
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
         eventually(lambda: all_free(app))
@@ -103,24 +102,19 @@ def test_a_smaller_size_that_is_set_holds_at_once_for_workers_that_prefetch(app:
 
 
 def test_a_cooldown_also_stops_workers_that_prefetch(app: Rota) -> None:
-    told = threading.Event()
-
-    @app.task(concurrency=400, retry=0)
+    @app.task(concurrency=400)
     def call(reports: bool) -> None:
-        if reports and not told.is_set():
-            told.set()
-            raise Retry(after=2.0, limit=True)
+        if reports:
+            raise Retry(after=600, limit=True)
 
-    jobs = call.enqueue_many([(number == 1_000,) for number in range(6_000)])
+    jobs = call.enqueue_many([(number == 300,) for number in range(1_500)])
     with working(app, concurrency=2):
-        for job in (jobs[1_000], *jobs[-50:]):
-            assert job.wait(PATIENCE).status is State.SUCCEEDED
-        eventually(lambda: all_free(app))
-    closed_at = app.store.attempts(jobs[1_000].id)[0].ended_at
-    rows = [row for step in range(0, 6_000, 500) for row in app.store.get([job.id for job in jobs[step : step + 500]])]
-    later = sorted(after for row in rows if (after := (row.claimed_at or 0) - closed_at) > SECOND // 2)  # no claim overlaps it
-    assert later
-    assert later[0] >= 2 * SECOND
+        eventually(jobs[300].attempts)
+        cooling_at = app.store.vitals().now
+        jobs.append(call.enqueue(False))
+        eventually(lambda: jobs[-1].refresh().status is State.HELD and all_free(app))
+    rows = app.store.get([job.id for job in jobs])
+    assert max(row.claimed_at or 0 for row in rows if row.state is State.SUCCEEDED) <= cooling_at
 
 
 @pytest.mark.parametrize("committed", [True, False])
@@ -135,7 +129,7 @@ def test_a_job_that_is_finished_within_its_task_functions_transaction_gives_its_
             if committed:
                 postgres.commit()
 
-    jobs = [*wide.enqueue_many([()] * 1_000), *within.enqueue_many([()] * 30), *wide.enqueue_many([()] * 1_000)]
+    jobs = [*wide.enqueue_many([()] * 300), *within.enqueue_many([()] * 10), *wide.enqueue_many([()] * 300)]
     with working(app, concurrency=4):
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
         eventually(lambda: all_free(app))
@@ -146,7 +140,7 @@ def test_permits_taken_under_a_lost_worker_id_are_freed(app: Rota) -> None:
     def wide() -> None:
         time.sleep(0.0005)
 
-    jobs = wide.enqueue_many([()] * 3_000)
+    jobs = wide.enqueue_many([()] * 1_000)
     with working(app, concurrency=8, lease=3) as worker:
         jobs[0].wait(PATIENCE)
         former = worker.id

@@ -139,7 +139,7 @@ def quick() -> None:
 @pytest.mark.slow
 def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_gets_on(yard: Yard, app: Rota) -> None:
     (yard.folder / "locks.py").write_text(DEADLOCK)
-    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "2s", app="locks:app")
+    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s", app="locks:app")
     yard.working(2)
     stuck = app.named("deadlock").using(max_attempts=1).enqueue()
     [pid] = eventually(lambda: [row.pid for row in app.workers() if row.id == stuck.refresh().row.worker])

@@ -45,8 +45,8 @@ def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_
     good, odd, more = app.named("quick").enqueue(), app.send("no.such.task"), app.named("quick").enqueue()
     parent = yard.start("--processes", "2")
     assert {job.wait(PATIENCE).status for job in (good, more)} == {State.SUCCEEDED}
-    eventually(lambda: odd.refresh().row.excused > 1)
-    assert (odd.status, odd.attempt) == (State.SCHEDULED, 0)
+    eventually(lambda: odd.refresh().row.excused > 1 and odd.status is State.SCHEDULED)
+    assert odd.attempt == 0
     parent.said("released no.such.task")
     assert parent.stopped() == 0
 

@@ -1,0 +1,62 @@
+"""When a job and its timeout start: after a long delay, behind another job, and under a rate with slow writes."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+
+from rota import State
+from simulation.world import LEASE, TASKS, World
+
+
+def test_jobs_due_after_several_leases_are_claimed_once_each_and_not_before() -> None:
+    def scenario(world: World) -> None:
+        ids = [world.enqueue("plain", 0) for _ in range(10)]
+        due = world.kernel.now + 2.5 * LEASE
+        for id in ids:
+            world.app.get(id).edit(delay=2.5 * LEASE)
+        for _ in range(3):
+            world.start_worker(2)
+        world.settle()
+        assert [run.claim for run in world.promises.runs] == [1] * 10
+        assert all(due <= run.at < due + 0.1 for run in world.promises.runs)
+
+    World("plain", 0).check(scenario)
+
+
+def test_the_wait_for_a_slot_does_not_count_toward_a_timeout() -> None:
+    def scenario(world: World) -> None:
+        for _ in range(40):  # quick jobs make the worker prefetch
+            world.enqueue("plain", 0)
+        world.enqueue("plain", 0.4)
+        id = world.enqueue("timed", 0.4)  # its timeout is 0.5 s
+        world.start_worker(1)
+        world.kernel.sleep(0.2)
+        assert (world.promises.row(id).state, len(world.promises.runs)) == (State.RUNNING, 41)
+        world.settle()
+        assert (world.promises.row(id).state, world.promises.row(id).claim) == (State.SUCCEEDED, 1)
+
+    World("plain", 0).check(scenario)
+
+
+@pytest.mark.parametrize(("usual", "third", "claims"), [(0.06, 0.06, 15), (0.0, 0.8, 20)], ids=["always slow", "one stall"])
+def test_slow_records_of_starts_cause_no_burst_and_waste_few_start_times(
+    monkeypatch: pytest.MonkeyPatch, usual: float, third: float, claims: int
+) -> None:
+    monkeypatch.setitem(TASKS, "once", {"at_most_once": True, "rate": "10/s"})
+
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float:
+            return next(delays, usual) if (call, message) == ("record_starts", "replies") else 0.0
+
+        delays = iter([usual, usual, third])
+        ids = [world.enqueue("once", 0) for _ in range(10)]
+        world.start_worker(8).script = script
+        world.settle()
+        runs = world.promises.runs
+        assert sorted(run.id for run in runs) == sorted(ids)
+        assert min(later.at - run.at for run, later in pairwise(runs)) > 0.09
+        assert 10 < sum(run.claim for run in runs) <= claims  # a job that misses its time is claimed again
+
+    World("once", 0).check(scenario)
