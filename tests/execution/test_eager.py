@@ -27,6 +27,7 @@ from rota import (
 )
 from support.app_helpers import NOT_AWAITED, nothing
 from support.apps import Clock
+from support.patience import PATIENCE
 
 
 @pytest.fixture
@@ -172,4 +173,4 @@ def test_progress_is_in_the_row(app: Rota) -> None:
 def test_a_job_takes_its_time(app: Rota, clock: Clock) -> None:
     job = app.task(name="t")(lambda: None).enqueue()
     assert job.finished_at is not None
-    assert timedelta() <= job.finished_at - clock.now < timedelta(seconds=5)
+    assert timedelta() <= job.finished_at - clock.now < timedelta(seconds=PATIENCE)

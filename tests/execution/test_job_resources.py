@@ -192,10 +192,10 @@ def test_a_coroutine_that_times_out_rolls_back(memory):
     assert events[1:] in ([], ["roll back db: CancelledError"])  # the timeout may precede the opening
 
 
-def test_a_thread_that_returns_after_its_timeout_commits_nothing(memory):
+def test_a_thread_that_returns_after_its_timeout_commits_nothing(memory, start_timeout):
     events, go = [], threading.Event()
     db = tracked(memory, events)
-    job = using(memory, db, lambda: go.wait(PATIENCE), is_async=False, timeout=0.2).enqueue()
+    job = using(memory, db, lambda: (start_timeout(), go.wait(PATIENCE)), is_async=False, timeout=0.2).enqueue()
     with memory.beside():
         assert job.wait(PATIENCE).status == "failed"
         go.set()

@@ -123,7 +123,7 @@ def test_a_resource_of_all_workers_opens_the_earlier_one_that_it_uses(memory):
     assert events == ["open pool", "open model", "open index", "close index", "close model", "close pool"]
 
 
-def test_other_async_jobs_run_while_it_opens_and_a_cancelled_one_does_not_abort_it(memory):
+def test_other_async_jobs_run_while_it_opens_and_a_cancelled_one_does_not_abort_it(memory, start_timeout):
     loading, loaded, opened = threading.Event(), threading.Event(), []
 
     @memory.resource(queues=["gpu"])
@@ -141,6 +141,7 @@ def test_other_async_jobs_run_while_it_opens_and_a_cancelled_one_does_not_abort_
         impatient = predict.using(timeout=0.05).enqueue()
         assert loading.wait(PATIENCE)
         job = predict.enqueue()
+        start_timeout(impatient)
         assert "timed out" in impatient.wait(PATIENCE).reason
         loaded.set()
         assert (job.wait(PATIENCE).result(), opened) == ("model", [1])

@@ -6,20 +6,21 @@ import asyncio
 
 from rota import Rota, current_job
 from rota.execution.steps import branches
+from support.patience import PATIENCE
 
 
-def test_a_step_beside_a_wait_may_use_most_of_the_timeout(tmp_path, monkeypatch):
+def test_a_step_beside_a_wait_is_bounded_only_by_the_timeout(tmp_path, monkeypatch):
     monkeypatch.setattr(branches, "_MAX_LINGER", 0.05)  # applies only to a task without a timeout
     calls = []
 
     async def upload() -> None:
         calls.append("begun")
-        await asyncio.sleep(2.1)
+        await asyncio.sleep(0.3)
         calls.append("ended")
 
     with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
 
-        @app.task(timeout=4)
+        @app.task(timeout=PATIENCE)
         async def publish() -> None:
             job = current_job()
             await asyncio.gather(job.areceive("processed"), job.astep("upload", upload))

@@ -12,6 +12,7 @@ import pytest
 
 from rota import Rota, current_job
 from rota.execution.steps import branches
+from rota.tasks.current_job import attempt_of
 from rota.testing import Clock, drain_through
 from support.patience import PATIENCE
 
@@ -266,9 +267,10 @@ def test_a_running_step_is_saved_when_a_sibling_raises_and_its_branch_stops_ther
     assert (job.refresh().status, sorted(effects)) == ("succeeded", ["flaky", "flaky", "log", "mail"])
 
 
-def test_an_endless_step_delays_the_suspension_by_half_the_timeout(app, effects):
-    @app.task(timeout=3)
+def test_an_endless_step_delays_the_suspension_only_until_shortly_before_the_timeout(app, effects):
+    @app.task(timeout=600)
     async def order() -> None:
+        attempt_of(current_job()).started -= 599 * 10**9  # leaves the steps a second, and the real timer ten minutes
         await in_task_group(current_job().astep("watch", effects.do, "watch", 60), current_job().areceive("stop"))
 
     job = order.enqueue()

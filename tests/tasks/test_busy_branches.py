@@ -364,16 +364,6 @@ def test_a_branch_that_stays_busy_is_named_when_the_job_suspends(app, monkeypatc
     assert f"{__file__}, line {inspect.getsourcelines(stands_in)[1] + 1}, in {stands_in.__name__}" in warning
 
 
-def test_a_busy_branch_does_not_make_the_job_time_out(app):
-    @app.task(timeout=3)
-    async def order() -> None:
-        await in_task_group(watch, lambda: current_job().areceive("paid"))
-
-    job = order.enqueue()
-    app.drain()
-    assert (job.refresh().status, job.attempt, len(warnings(job))) == ("scheduled", 0, 1)
-
-
 def test_a_wait_that_cannot_be_held_names_the_branch_that_it_cuts_off(app):
     @app.task
     async def order() -> None:

@@ -319,7 +319,6 @@ def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
         app.drain()
     assert [step.name for step in job.steps()] == ["work", "stop", "replay"]
     monkeypatch.setattr(Journal, "load", slow_for_the_second_call)
-    monkeypatch.setattr(Replay, "timeout", 0.1)
     drain_through(app, minutes=2)
     assert job.refresh().status == "succeeded", job.reason
 

@@ -154,8 +154,12 @@ def test_concurrent_compensation_makes_a_returned_error_caught(memory, shop):
 
 @pytest.mark.parametrize("in_handler", [True, False])
 def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler):
+    limits = []
+
     async def ship() -> None:
         shop.calls += 1
+        if shop.calls == 1:
+            limits[0].reschedule(0)
         await asyncio.sleep(30 if shop.calls == 1 else 0)
         shop.log.append("ship")
 
@@ -164,7 +168,8 @@ def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler
         job = current_job()
         await job.astep("charge", shop.note, "charge")
         try:
-            async with asyncio.timeout(0.05):
+            async with asyncio.timeout(0.05 if shop.calls else None) as limit:
+                limits.append(limit)
                 await job.astep("ship", ship)
             return
         except TimeoutError:
@@ -404,7 +409,7 @@ def test_a_value_that_cannot_be_saved_is_no_error_of_the_step(memory, shop):
 
 
 @pytest.mark.parametrize("stop", ["cancel", "timeout", "shutdown"])
-def test_no_step_begins_once_the_attempt_should_stop(app, shop, stop):
+def test_no_step_begins_once_the_attempt_should_stop(app, shop, stop, start_timeout):
     begun, ended = threading.Event(), threading.Event()
 
     def reserve():
@@ -426,6 +431,8 @@ def test_no_step_begins_once_the_attempt_should_stop(app, shop, stop):
         assert begun.wait(30)
         if stop == "cancel":
             job.cancel()
+        elif stop == "timeout":
+            start_timeout(job)
         assert stop == "shutdown" or ended.wait(30)
     assert (job.refresh().status, shop.log) == ({"cancel": "cancelled", "timeout": "failed", "shutdown": "queued"}[stop], [])
 

@@ -234,7 +234,8 @@ def test_a_worker_goes_on_without_a_sync_step_that_hangs(store_url):
     with Rota(store_url) as app, working(app, concurrency=2):
         try:
             job = app.task(lambda: timing_out(hang), name="flow", keep_result=True, max_attempts=1).enqueue()
-            assert (job.wait(PATIENCE).result(), len(calls)) == ("the step 'ship' timed out after 0.05 s", 2)
+            assert job.wait(PATIENCE).result() == "the step 'ship' timed out after 0.05 s"
+            eventually(lambda: len(calls) == 2)
         finally:
             released.set()
 

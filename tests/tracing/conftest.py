@@ -6,8 +6,9 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
 from support.apps import app, clock, clocked, here, memory
+from worker.timers import start_timeout
 
-__all__ = ["app", "clock", "clocked", "here", "memory"]
+__all__ = ["app", "clock", "clocked", "here", "memory", "start_timeout"]
 
 
 @pytest.fixture

@@ -187,16 +187,18 @@ def test_a_cancellation_is_no_error(memory, provider, spans):
     assert span.status.status_code is StatusCode.UNSET
 
 
-def test_a_timeout_is_an_error_for_sync_and_async_tasks(memory, provider, spans):
+def test_a_timeout_is_an_error_for_sync_and_async_tasks(memory, provider, spans, start_timeout):
     instrument(memory, tracer_provider=provider)
     release = threading.Event()
 
     @memory.task(timeout=0.2, max_attempts=1)
     async def sleeps() -> None:
+        start_timeout()
         await asyncio.sleep(60)
 
     @memory.task(timeout=0.2, max_attempts=1)
     def blocks() -> None:
+        start_timeout()
         release.wait(60)
 
     jobs = [sleeps.enqueue(), blocks.enqueue()]

@@ -348,13 +348,13 @@ def test_a_step_in_a_thread_without_the_jobs_context_has_its_own(apart):
     assert apart.run(order) == ("succeeded", ["reserved"], [])
 
 
-def test_a_step_that_returns_after_its_timeout_commits_nothing(apart):
+def test_a_step_that_returns_after_its_timeout_commits_nothing(apart, start_timeout):
     go, ended = threading.Event(), threading.Event()
 
-    @apart.app.task(timeout=0.3, max_attempts=1)
+    @apart.app.task(timeout=0.05, max_attempts=1)
     def order() -> None:
         try:
-            current_job().step("reserve", lambda: apart.write("late") or go.wait(PATIENCE))
+            current_job().step("reserve", lambda: apart.write("late") or (start_timeout() and go.wait(PATIENCE)))
         finally:
             ended.set()
 

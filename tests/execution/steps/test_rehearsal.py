@@ -18,10 +18,12 @@ from typing import Any
 import pytest
 
 from rota import Rota, Snooze, State, WaitTimeout, current_job
+from rota.app.rehearsal import _Thread
 from rota.errors import SchemaMismatch
 from rota.mail import Mailer, compose
 from rota.stores import open_store
 from rota.testing import Clock, drain_through, rehearse
+from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
@@ -546,11 +548,16 @@ def test_an_error_of_the_task_fails_it_unless_a_hook_could_have_prevented_that(r
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_a_task_that_hangs_is_not_judged_and_cannot_write_later(release: Releases, is_async: bool) -> None:
-    go_on, ended = threading.Event(), threading.Event()
+def test_a_task_that_hangs_is_not_judged_and_cannot_write_later(
+    release: Releases, is_async: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    began, go_on, ended = threading.Event(), threading.Event(), threading.Event()
+    result = _Thread.result
+    monkeypatch.setattr(_Thread, "result", lambda thread, timeout: began.wait(PATIENCE) and result(thread, timeout))
 
     def blocked() -> None:
         try:
+            began.set()
             go_on.wait(30)
             app.send("x")
         finally:
@@ -558,6 +565,7 @@ def test_a_task_that_hangs_is_not_judged_and_cannot_write_later(release: Release
 
     async def awaiting() -> None:
         try:
+            began.set()
             await asyncio.sleep(30)
         finally:
             ended.set()
