@@ -6,6 +6,7 @@ import ssl
 from collections.abc import Callable, Iterator
 from email.message import EmailMessage
 from pathlib import Path
+from time import monotonic
 from typing import Any
 
 import pytest
@@ -13,8 +14,14 @@ import trustme
 
 from rota import Rota
 from rota.mail import Mailer, compose
+from rota.mail.transports import smtp_client
+from support.patience import PATIENCE
 
 MakeMailer = Callable[..., Mailer]
+SkipTime = Callable[[str, float], None]
+
+STEP = 200.0
+"""A timeout in seconds that only `skip_time` reaches."""
 
 
 @pytest.fixture
@@ -25,17 +32,33 @@ def app() -> Iterator[Rota]:
 
 @pytest.fixture
 def mailer(app: Rota) -> Iterator[MakeMailer]:
-    """Makes mailers of the app that are quick to lose their patience, and closes them at the end."""
+    """Makes mailers of the app, and closes them at the end."""
     made: list[Mailer] = []
 
     def make(url: str, **options: Any) -> Mailer:
-        told = {"sender": "shop@example.org", "timeout": 5.0, "total_timeout": 10.0} | options
+        told = {"sender": "shop@example.org", "timeout": PATIENCE, "total_timeout": PATIENCE} | options
         made.append(Mailer(told.pop("app", app), url, **told))
         return made[-1]
 
     yield make
     for each in made:
         each.close()
+
+
+@pytest.fixture
+def skip_time(monkeypatch: pytest.MonkeyPatch) -> SkipTime:
+    """Return a function of a phase and seconds. The SMTP client's clock skips those when it next awaits that phase's reply."""
+    planned: dict[str, float] = {}
+    skipped: list[float] = []
+    begin = smtp_client.ReplyReader.begin
+
+    def begin_and_skip(reader: smtp_client.ReplyReader, deadline: float) -> None:
+        begin(reader, deadline)
+        skipped.append(planned.pop(reader._client._phase, 0.0))
+
+    monkeypatch.setattr(smtp_client.ReplyReader, "begin", begin_and_skip)
+    monkeypatch.setattr(smtp_client, "monotonic", lambda: monotonic() + sum(skipped))
+    return planned.__setitem__
 
 
 @pytest.fixture(scope="session")

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from mail.conftest import MakeMailer, letter
+from mail.conftest import STEP, MakeMailer, SkipTime, letter
 from mail.sinks import DROP, HANG, odd
 from rota import Rota, State
 from rota.mail import DeliveryPutOff
@@ -70,14 +70,18 @@ def test_a_connection_that_went_while_it_lay_idle_costs_no_attempt(mailer: MakeM
         assert (len(server.letters), server.connections) == (3, 3)
 
 
-def test_a_connection_that_lay_idle_is_asked_before_it_is_used(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_connection_that_lay_idle_is_asked_before_it_is_used(
+    mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch, skip_time: SkipTime
+) -> None:
     monkeypatch.setattr("rota.mail.transports.pool._PING_AFTER", 0.0)
     with odd({"NOOP": [None, HANG]}) as server:
-        mine = mailer(server.url, timeout=0.2)
-        for _ in range(3):
+        mine = mailer(server.url, timeout=STEP)
+        for _ in range(2):
             mine.deliver(letter())
+        skip_time("NOOP", STEP - 0.1)
+        mine.deliver(letter())
         assert (len(server.letters), server.connections) == (3, 2)
-        assert server.commands.count("NOOP") == 2
+        eventually(lambda: server.commands.count("NOOP") == 2)
 
 
 def test_a_message_that_was_sent_is_not_sent_again_on_another_connection(mailer: MakeMailer) -> None:

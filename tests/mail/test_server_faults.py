@@ -8,14 +8,18 @@ from time import monotonic
 
 import pytest
 
-from mail.conftest import MakeMailer, letter
+from mail.conftest import STEP, MakeMailer, SkipTime, letter
 from mail.sinks import DRIP, DROP, HANG, odd
 from rota import Rota, State
 from rota.mail import Delivery, DeliveryFailed, DeliveryPutOff, NotDelivered
+from rota.mail.transports.smtp_client import TimedSMTP
+from support.patience import PATIENCE
 
 pytestmark = pytest.mark.slow
 
 STEPS = ["greeting", "EHLO", "STARTTLS", "AUTH", "MAIL", "RCPT", "DATA", "content"]
+PHASES = {"greeting": "the greeting", "MAIL": "MAIL FROM", "RCPT": "RCPT TO", "content": "the message"}
+"""The client's names for steps, where they differ from the server's."""
 WITH_TLS = ("STARTTLS",)
 WITH_AUTH = ("AUTH PLAIN",)
 
@@ -72,26 +76,27 @@ def test_421_counts_as_later_and_not_as_an_attempt(app: Rota, mailer: MakeMailer
 @pytest.mark.parametrize("what", [HANG, DROP, DRIP])
 @pytest.mark.parametrize("step", STEPS)
 def test_a_server_that_falls_silent_is_left_in_time_and_tried_again(
-    app: Rota, mailer: MakeMailer, step: str, what: str
+    app: Rota, mailer: MakeMailer, step: str, what: str, skip_time: SkipTime
 ) -> None:
     extensions = WITH_AUTH if step != "STARTTLS" else WITH_TLS
     with odd({step: [what]}, extensions=extensions) as server:
-        mine = mailer(url_to(server.port, step), timeout=0.15, total_timeout=0.3)
-        begun = monotonic()
+        mine = mailer(url_to(server.port, step), timeout=STEP, total_timeout=2 * STEP)
+        skip_time(PHASES.get(step, step), (2 * STEP if step == "content" else STEP) - 0.15)
         with pytest.raises(
-            DeliveryPutOff, match=r"did not reply within 0\.\d+ s|exceeded the total timeout|connection failed"
+            DeliveryPutOff, match=r"did not reply within 200 s|exceeded the total timeout|connection failed"
         ) as late:
             mine.deliver(letter())
-        assert monotonic() - begun < 10.0
         assert not late.value.busy
         # Only of a letter that the server has as a whole is it unknown what became of it.
         assert late.value.ambiguous == (step == "content")
         assert ("may have been delivered" in str(late.value)) == (step == "content")
 
 
-def test_a_hang_in_tls_ends_in_time(mailer: MakeMailer) -> None:
+def test_a_hang_in_tls_ends_in_time(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Only the deadline of the handshake is computed in this module.
+    monkeypatch.setattr("rota.mail.transports.smtp.monotonic", lambda: monotonic() - STEP + 0.2)
     with odd({"STARTTLS": "220 go"}, extensions=WITH_TLS) as server, pytest.raises(DeliveryPutOff, match="STARTTLS"):
-        mailer(url_to(server.port, "STARTTLS"), timeout=0.3).deliver(letter())
+        mailer(url_to(server.port, "STARTTLS"), timeout=STEP, total_timeout=STEP).deliver(letter())
 
 
 def test_a_server_that_reads_no_more_is_left_in_time(mailer: MakeMailer) -> None:
@@ -108,28 +113,33 @@ def test_a_reply_before_a_disconnect_during_data_is_read(mailer: MakeMailer) -> 
         mailer(server.url).deliver(letter(attachments=[("a.bin", bytes(6_000_000))]))
 
 
-def test_the_reply_to_a_message_may_take_longer_than_a_step(mailer: MakeMailer) -> None:
+def test_the_reply_to_a_message_may_take_longer_than_a_step(mailer: MakeMailer, skip_time: SkipTime) -> None:
     """Giving up on it early would send the letter twice."""
-    with odd({"content": [DRIP]}) as server:
-        begun = monotonic()
-        with pytest.raises(DeliveryPutOff, match=r"exceeded the total timeout|did not reply"):
-            mailer(server.url, timeout=0.1, total_timeout=0.5).deliver(letter())
-        assert monotonic() - begun > 0.45
+    skip_time(PHASES["content"], 1.5 * STEP)
+    with odd() as server:
+        assert mailer(server.url, timeout=STEP, total_timeout=2 * STEP).deliver(letter()).accepted
 
 
 def test_many_unresponsive_addresses_share_one_timeout(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
     """As of a large provider behind a firewall, whose last address is the one that is open."""
+    connect = TimedSMTP._connect_first
+
+    def patient_once_connected(client: TimedSMTP, addresses: list) -> socket.socket:
+        connected = connect(client, addresses)
+        client._step_timeout = PATIENCE
+        return connected
+
+    monkeypatch.setattr(TimedSMTP, "_connect_first", patient_once_connected)
     with odd() as server, socket.create_server(("127.0.0.1", 0), backlog=0) as full, ExitStack() as crowd:
         for _ in range(2):  # who wait to be let in, so that nobody else may
             waiting = crowd.enter_context(socket.socket())
             waiting.setblocking(False)
             waiting.connect_ex(full.getsockname())
-        found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", each) for each in [full.getsockname()] * 20]
+        found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", each) for each in [full.getsockname()] * 200]
         found.append((socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", server.port)))
         monkeypatch.setattr(socket, "getaddrinfo", lambda *_args, **_options: found)
-        begun = monotonic()
-        mailer("smtp://smtp.example.com?tls=none", timeout=1.0).deliver(letter())
-        assert monotonic() - begun < 10.0
+        # A timeout for each address would exceed the total timeout.
+        mailer("smtp://smtp.example.com?tls=none", timeout=0.4).deliver(letter())
         assert len(server.letters) == 1
 
 
