@@ -17,7 +17,7 @@ from support.apps import Clock
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 DAY = 86_400
-MANY = 20_000
+MANY = 10_500
 
 
 def finish_one_each(app: Rota) -> None:

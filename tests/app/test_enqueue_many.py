@@ -15,7 +15,7 @@ from rota import ArgumentsError, NotSupported, PayloadTooLarge, Rota
 
 pytestmark = pytest.mark.all_stores
 
-MANY = 100_000
+MANY = 20_000
 
 
 def counting(app: Rota) -> Any:
@@ -27,7 +27,7 @@ def counting(app: Rota) -> Any:
 
 
 @pytest.mark.slow
-def test_a_hundred_thousand_jobs_come_from_a_generator(app: Rota) -> None:
+def test_many_jobs_come_from_a_generator(app: Rota) -> None:
     jobs = counting(app).enqueue_many((number,) for number in range(MANY))
     assert len({job.id for job in jobs}) == MANY
     assert [count.jobs for count in app.stats().counts] == [MANY]

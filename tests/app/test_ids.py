@@ -72,13 +72,13 @@ def test_every_job_enqueued_under_uwsgi_is_stored(kind, request, tmp_path):
         try:
             replies = [get(0)]
             with ThreadPoolExecutor(4) as pool:
-                replies += pool.map(get, [time.time() + 0.5] * 4)
+                while len({reply["pid"] for reply in replies}) == 1:  # the others may be starting
+                    replies += pool.map(get, [time.time() + 0.5] * 4)
         finally:
             os.killpg(server.pid, signal.SIGKILL)
             server.wait()
         returned = [id for reply in replies for id in reply["ids"]]
         with Rota(url) as app:
-            stored = {job.id for job in app.jobs(limit=1000)}
-    assert len({reply["pid"] for reply in replies}) > 1
+            stored = {job.id for job in app.jobs(limit=len(returned) + 10)}
     assert len(set(returned)) == len(returned) == len(stored) - 2
     assert stored > set(returned)

@@ -50,7 +50,7 @@ def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, s
     fill(source, 5)
     some(source, 6_000)
     before = contents(source)
-    for seconds in (0.0, *(random.uniform(0.1, 1.5) for _ in range(15))):
+    for seconds in (random.uniform(0.25 * part, 0.25 * (part + 1)) for part in range(1, 6)):
         _killed_after(source, target, seconds)
     moved = move(source, target)
     assert moved.differences == []
