@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
 from collections.abc import Iterator
 from contextlib import closing
 
@@ -13,6 +11,7 @@ import pytest
 from rota import Rota
 from rota.model import StoreWarning
 from rota.stores import open_store
+from support.capabilities import small_disk
 from support.postgres_servers import PostgresServer
 
 Admin = psycopg.Connection[tuple[object, ...]]
@@ -92,19 +91,18 @@ def test_fsync_and_synchronous_commit_have_separate_names(url: str, admin: Admin
     assert set(warnings(url)) == {StoreWarning.FSYNC, StoreWarning.SYNCHRONOUS_COMMIT}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a file system")
 def test_check_names_a_full_disk(postgres: PostgresServer, url: str) -> None:
     folder = postgres.data / "base" / "pgsql_tmp"
     folder.mkdir(exist_ok=True)
-    with Rota(url) as app:
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", folder], check=True)
-        try:
+    try:
+        with small_disk(folder, 1) as mounted, Rota(url) as app:
+            if not mounted:
+                pytest.skip("this process may not mount a file system")
             assert "disk-full" not in [problem.name for problem in app.check()]
             (folder / "ballast").write_bytes(bytes(1 << 20))
             assert "disk-full" in [problem.name for problem in app.check()]
-        finally:
-            subprocess.run(["umount", "--lazy", folder], check=True)
-            folder.rmdir()
+    finally:
+        folder.rmdir()
 
 
 def test_a_limit_on_temporary_files_is_no_full_disk(url: str) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 from pathlib import Path
 
@@ -10,6 +9,7 @@ import psutil
 import pytest
 
 from rota import Rota, State
+from support.capabilities import PID_NAMESPACE, may_unshare
 from support.execution_log import starts
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -34,8 +34,7 @@ def orphan(path: str) -> None:
     subprocess.run([sys.executable, "-c", code, path], check=True)
 """
 
-root = pytest.mark.skipif(os.geteuid() != 0, reason="only root may make a namespace of processes")
-NAMESPACE = ("unshare", "--pid", "--fork", "--kill-child")
+needs_namespace = pytest.mark.skipif(not may_unshare(), reason="this process may not create a PID namespace")
 
 
 def first_process(started: Supervised) -> psutil.Process:
@@ -44,10 +43,10 @@ def first_process(started: Supervised) -> psutil.Process:
     return child
 
 
-@root
+@needs_namespace
 def test_as_process_one_it_honours_signals_and_leaves_no_zombies(yard: Yard, app: Rota) -> None:
     (yard.folder / "orphans.py").write_text(ORPHANS)
-    outer = yard.start("--processes", "2", app="orphans:app", before=NAMESPACE)
+    outer = yard.start("--processes", "2", app="orphans:app", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
     orphan = yard.folder / "orphan"
@@ -62,9 +61,9 @@ def test_as_process_one_it_honours_signals_and_leaves_no_zombies(yard: Yard, app
     assert app.workers() == []
 
 
-@root
+@needs_namespace
 def test_when_process_one_is_killed_nothing_is_left(yard: Yard, app: Rota) -> None:
-    outer = yard.start("--processes", "2", before=NAMESPACE)
+    outer = yard.start("--processes", "2", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
     children = supervisor.children()
