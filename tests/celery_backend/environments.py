@@ -18,7 +18,7 @@ FOLDER = ROOT / ".celery"
 VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
 PACKAGES = (
     *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
-    *("gevent", "psycopg-pool", "celery-singleton", "flower"),
+    *("gevent", "psycopg-pool", "celery-singleton"),
     *(
         "sentry-sdk",
         "opentelemetry-sdk",
@@ -27,6 +27,8 @@ PACKAGES = (
     ),
     *("cryptography", "psutil"),  # for Celery's own tests
 )
+MONITORS = ("flower", "prometheus-exporter-celery")
+"""These have an environment of their own: every `celery` command would import Flower, and the exporter pins old packages."""
 UV = (sys.executable, "-m", "uv", "--system-certs")
 
 

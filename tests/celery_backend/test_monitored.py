@@ -94,8 +94,7 @@ assert [expires >= eta + 0.39 for eta, expires in runs] == [True, True], "a run 
 
 @pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "redis"), only_full("5.6", "postgres"), ("5.7", "sqlite")])
 def test_monitors_see_workers_and_tasks(version, kind, request, tmp_path, monkeypatch):
-    # It pins old versions of other packages, so it has an environment of its own.
-    monkeypatch.setitem(ENVIRONMENT, "EXPORTER", str(environments.python(version, ("prometheus-exporter-celery",))))
+    monkeypatch.setitem(ENVIRONMENT, "MONITORS", str(environments.python(version, environments.MONITORS)))
     with fresh_url(kind, request, tmp_path) as url:
         run_tests(version, "monitored.py", url, tmp_path)
 

@@ -14,6 +14,7 @@ from uuid import uuid4
 
 import pytest
 import shop
+import traced_shop
 from celery import Celery, Task, chord, group
 from celery.app.task import Context
 from celery.bin.worker import worker as celerys_worker
@@ -68,7 +69,9 @@ def running(*command):
 
 @pytest.fixture(scope="module")
 def worker():
-    with running(*ROTA, "-A", "shop", "worker", "-c", "2", "-B", "-n", "one@shop", "-l", "info", "-f", "one.log") as process:
+    with running(
+        *ROTA, "-A", "traced_shop", "worker", "-c", "2", "-B", "-n", "one@shop", "-l", "info", "-f", "one.log"
+    ) as process:
         eventually(lambda: process.poll() is not None or "worker_ready" in events())
         assert process.poll() is None
         yield process
@@ -184,9 +187,9 @@ def test_a_failure_keeps_its_traceback_and_reaches_sentry_once(worker):
 
 
 def test_a_trace_continues_in_the_task(worker):
-    shop.start_tracing()
+    traced_shop.start_tracing()
     with trace.get_tracer("test").start_as_current_span("request") as span:
-        assert get(shop.trace_id.delay()) == hex(span.get_span_context().trace_id)
+        assert get(traced_shop.trace_id.delay()) == hex(span.get_span_context().trace_id)
 
 
 def test_retries_are_attempts_of_one_job_even_beyond_the_declared_number(worker):
@@ -547,8 +550,8 @@ def test_the_workers_flags_cap_its_prefetch(multiplier, most):
     with running(*ROTA, "-A", "shop", "worker", *flags.split()):
         for result in results:
             get(result)
-        eventually(lambda: all(jobs_of(result)[0].row.state.final for result in results))
-    rows = [jobs_of(result)[0].row for result in results]
+        rows = [job.wait(120).row for job in native.jobs(queue=queue, limit=1000)]
+    assert len(rows) == len(results)
     assert max(sum(each.claimed_at <= row.claimed_at < each.finished_at for each in rows) for row in rows) <= most
 
 
@@ -575,7 +578,7 @@ def test_other_pools_run_tasks_in_the_worker(pool):
     with running(*ROTA, "-A", "shop", "worker", "-P", pool, "-Q", pool) as process:
         assert get(shop.limited.apply_async(kwargs={"tenant": pool}, queue=pool)) == process.pid
         with pytest.raises(TimeLimitExceeded):
-            get(shop.sleep.apply_async([3], queue=pool, time_limit=0.2, soft_time_limit=0.1))
+            get(shop.sleep.apply_async([600], queue=pool, time_limit=0.2, soft_time_limit=0.1))
 
 
 def test_the_form_for_new_jobs_offers_no_celery_task():

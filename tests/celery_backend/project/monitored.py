@@ -1,8 +1,7 @@
-"""Flower, celery-exporter and `celery events` on a real worker, whose application is in this file too."""
+"""Flower, celery-exporter and `celery events` on a real worker."""
 
 import json
 import os
-import signal
 import socket
 import subprocess
 import sys
@@ -12,6 +11,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 
 import pytest
 from mill import URL, app, events, note, record, wait_for
+from monitored_tasks import crash, divide, guarded, silent
 from processes import eventually, get
 
 from rota import Rota
@@ -19,24 +19,8 @@ from rota.celery import event_log
 from rota.celery.values import values_at
 
 STORE = URL.removeprefix("rota+")
-CELERY = (sys.executable, "-m", "celery", "-A", "monitored")
-
-
-@app.task(bind=True, name="divide")
-def divide(self, number, by, retries=0):
-    self.send_event("task-progress", done=1)
-    if self.request.retries < retries:
-        raise self.retry(exc=KeyError("busy"), countdown=0)
-    return number / by
-
-
-@app.task(name="crash")
-def crash():
-    os.kill(os.getpid(), signal.SIGKILL)
-
-
-@app.task(name="silent", send_events=False)
-def silent(): ...
+CELERY = (sys.executable, "-m", "celery", "-A", "monitored_tasks")
+FLOWER = (os.environ["MONITORS"], *CELERY[1:], "flower", "--address=127.0.0.1")
 
 
 @contextmanager
@@ -84,7 +68,7 @@ def test_without_a_monitor_nothing_is_written():
 @pytest.mark.parametrize("pool", ["prefork", "threads"])
 def test_flower(pool):
     name = f"{pool}@mill"
-    with serving(*CELERY, "flower", "--address=127.0.0.1") as fetch, working(name, "-P", pool) as worker:
+    with serving(*FLOWER) as fetch, working(name, "-P", pool) as worker:
 
         def api(path):
             return json.loads(fetch(f"/api/{path}") or "{}")
@@ -121,7 +105,7 @@ def test_flower(pool):
 
 def test_celery_exporter_and_celery_events():
     exporter = (
-        os.environ["EXPORTER"],
+        os.environ["MONITORS"],
         "-c",
         "import rota.celery, src.cli; src.cli.cli()",
         f"--broker-url={URL}",
@@ -159,12 +143,6 @@ def test_a_receiver_gets_only_its_routing_key_and_passes_a_lost_batch(monkeypatc
         receiver.on_consume_ready = send
         receiver.capture(limit=2, timeout=60)
     assert [event["type"] for event in seen] == ["task-one", "task-two"]
-
-
-@app.task(bind=True, name="guarded")
-def guarded(self):
-    inspect = app.control.inspect(["one@mill"])
-    return [each["id"] for each in inspect.active()["one@mill"]] == [self.request.id]
 
 
 def test_only_running_tasks_are_active():

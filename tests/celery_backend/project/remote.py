@@ -1,46 +1,26 @@
-"""Control commands, `task_received` and protocol 1. The worker's application is in this file too."""
+"""Control commands, `task_received` and protocol 1."""
 
-import os
 import subprocess
 import sys
 import threading
 from contextlib import contextmanager
 
 import pytest
-from celery import beat, chord, signals
+from celery import beat, chord
 from celery.exceptions import TaskRevokedError
-from celery.worker.control import inspect_command
 from mill import URL, app, events, note, record, wait_for
 from processes import eventually, get
+from remote_tasks import total
 
 from rota import NotSupported
 from rota.celery.control import Control
 from rota.celery.settings import Settings
 from rota.celery.values import values_at
 
-app.conf.update(payment_token="hunter2", shop_name="mill")
-
-
-@signals.task_received.connect
-def received(request, **_):
-    note(f"received {request.id} {request.request_dict['retries']} in {os.getpid()}")
-
-
-@inspect_command()
-def whoami(state, fail=False):
-    return state.consumer if fail else [state.hostname, os.getpid()]
-
-
-@app.task(bind=True, owner="billing")
-def total(self, numbers, retries=0):
-    if self.request.retries < retries:
-        raise self.retry(countdown=0)
-    return sum(numbers)
-
 
 @contextmanager
 def working(name, queue):
-    command = [sys.executable, "-m", "celery", "-A", "remote", "worker", "-c", "1", "-n", name, "-Q", queue]
+    command = [sys.executable, "-m", "celery", "-A", "remote_tasks", "worker", "-c", "1", "-n", name, "-Q", queue]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
         try:
             eventually(lambda: app.control.ping([name]))

@@ -4,15 +4,10 @@ import os
 import time
 from pathlib import Path
 
-import sentry_sdk
 from celery import Celery, Task, signals
 from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded
 from celery.schedules import crontab
 from kombu import Exchange, Queue
-from opentelemetry import trace
-from opentelemetry.instrumentation.celery import CeleryInstrumentor
-from opentelemetry.sdk.trace import TracerProvider
-from sentry_sdk.integrations.celery import CeleryIntegration
 
 import rota.celery
 from rota import Limit
@@ -41,27 +36,6 @@ def note(event):
 
 def events():
     return Path("events.txt").read_text().splitlines() if Path("events.txt").exists() else []
-
-
-class Notes(sentry_sdk.transport.Transport):
-    def capture_envelope(self, envelope):
-        if (event := envelope.get_event()) and "exception" in event:
-            error = event["exception"]["values"][-1]
-            note(f"sentry {error['value']} {error['mechanism']['type']}")
-        for check_in in (item.payload.json for item in envelope.items if item.type == "check_in"):
-            note(f"check-in {check_in['monitor_slug']} {check_in['status']}")
-
-
-@signals.celeryd_init.connect
-def start_sentry(**_):
-    integration = CeleryIntegration(monitor_beat_tasks=True, exclude_beat_tasks=["tick"])
-    sentry_sdk.init(transport=Notes(), integrations=[integration], auto_enabling_integrations=False)
-
-
-@signals.worker_process_init.connect
-def start_tracing(**_):
-    trace.set_tracer_provider(TracerProvider())
-    CeleryInstrumentor().instrument()
 
 
 for name in ("worker_ready", "worker_process_init", "worker_process_shutdown", "worker_shutting_down", "worker_shutdown"):
@@ -176,11 +150,6 @@ def bare_retry():
 def nap():
     rota.current_job().sleep("nap", 0.1)
     return "awake"
-
-
-@app.task
-def trace_id():
-    return hex(trace.get_current_span().get_span_context().trace_id)
 
 
 @native.task(queue="native", keep_result=True)
