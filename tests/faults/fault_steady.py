@@ -1,4 +1,4 @@
-"""Enqueue one job after the other until SIGTERM, and write down each that the store took; wait where it is away."""
+"""Enqueue one job after the other until SIGTERM, and write down each that the store took; write `away` at each outage."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ if __name__ == "__main__":
             try:
                 job = app.send("quick").id
             except StoreUnavailable:
+                if not away:
+                    print("away", flush=True)
                 away = True
                 continue
-            if away:
-                print("again", flush=True)
-                away = False
+            away = False
             print(job, flush=True)

@@ -14,6 +14,7 @@ if __name__ == "__main__":
     while True:
         connection.execute("begin immediate")
         connection.execute("insert into mine values (1)")
+        print("locked", flush=True)
         time.sleep(float(sys.argv[1]))
         connection.execute("commit")
         time.sleep(0.2)

@@ -17,8 +17,11 @@ from rota import Rota
 from rota.model import JobRow
 from support.freeze import freeze
 from support.patience import PATIENCE
+from support.workers import eventually
 
 HERE = Path(__file__).parent
+SHORT_LEASE = 1.5
+"""Seconds, for a worker whose lease is under test. On a busy machine another worker may take its jobs while it lives."""
 
 
 class Program:
@@ -34,6 +37,7 @@ class Program:
         before: Sequence[str] = (),
         packages: Sequence[Path] = (),
     ) -> None:
+        self.url = url
         self._log = log
         environment = os.environ | {
             "FAULT_URL": url,
@@ -87,8 +91,8 @@ class Fleet:
         self._programs: list[Program] = []
 
     def worker(self, *, before: Sequence[str] = (), **options: Any) -> Program:
-        """A worker; `options` are those of `Worker` and of `fault_worker`. It works within a second or so."""
-        told = {"lease": 1.5, "poll": 0.5, "concurrency": 4, "shutdown_timeout": 10.0} | options
+        """A worker; `options` are those of `Worker` and of `fault_worker`. Its default lease outlasts `PATIENCE`."""
+        told = {"poll": 0.5, "concurrency": 4, "shutdown_timeout": 10.0} | options
         return self.program("fault_worker", json.dumps(told), before=before)
 
     def program(
@@ -129,8 +133,29 @@ def all_final(app: Rota, ids: Sequence[str]) -> bool:
     return all(row.state.final for row in rows_of(app, ids))
 
 
+def wait_until_joined(workers: Sequence[Program]) -> None:
+    """Wait until each worker is registered in its store. From then on it handles signals."""
+    for worker in workers:
+        with Rota(worker.url) as app:
+            eventually(lambda app=app, pid=worker.pid: pid in [row.pid for row in app.store.workers()])
+
+
+def rescue(app: Rota, dead: Program) -> None:
+    """Expire a dead worker's lease and requeue its jobs, so that no worker needs a short lease."""
+
+    def is_gone() -> bool:
+        rows = [row for row in app.store.workers() if row.pid == dead.pid]
+        for row in rows:
+            app.store.expire(row.id)
+            app.store.lost(500)
+        return not rows
+
+    eventually(is_gone)  # the server may still be running the worker's last request
+
+
 def ended(workers: Sequence[Program]) -> bool:
     """Whether each of these stops well when it is told to."""
+    wait_until_joined(workers)
     for worker in workers:
         worker.send(signal.SIGTERM)
     return [worker.wait() for worker in workers] == [0] * len(workers)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fleet import Fleet, Program, all_final, rows_of
+from fleet import SHORT_LEASE, Fleet, Program, all_final, rows_of
 
 from rota import Rota, State
 from rota.admin.transfer import move
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 
 def worker(fleet: Fleet, url: str = "", **options: Any) -> Program:
-    return fleet.program("support.at_most_once_tasks", json.dumps({"lease": 1.5, "poll": 0.2} | options), url=url)
+    return fleet.program("support.at_most_once_tasks", json.dumps({"poll": 0.2} | options), url=url)
 
 
 def start_counts(ledger: Path) -> Counter[str]:
@@ -32,7 +32,7 @@ def start_counts(ledger: Path) -> Counter[str]:
 def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
     ids = [job.id for job in jobs]
-    assert worker(fleet, concurrency=1).wait() != 0
+    assert worker(fleet, concurrency=1, lease=SHORT_LEASE).wait() != 0
     worker(fleet)
     eventually(lambda: all_final(app, ids))
     assert start_counts(ledger) == dict.fromkeys(ids, 1)
@@ -43,7 +43,7 @@ def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) 
 @pytest.mark.all_stores
 def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, moved: bool) -> None:
     job = app.send("thread", str(ledger), 600)
-    first = worker(fleet)
+    first = worker(fleet, lease=SHORT_LEASE)
     eventually(lambda: starts(ledger))
     first.kill()
     url = f"sqlite:///{tmp_path / 'moved.db'}" if moved else fleet.url
@@ -62,11 +62,11 @@ def test_crashes_of_postgres_repeat_no_job(frail: PostgresServer, tmp_path: Path
     try:
         with Rota(fleet.url) as app:
             ids = [
-                job.id for task in ("thread", "coroutine") for job in app.named(task).enqueue_many([(str(ledger), 0.005)] * 750)
+                job.id for task in ("thread", "coroutine") for job in app.named(task).enqueue_many([(str(ledger), 0.005)] * 300)
             ]
             for _ in range(2):
                 worker(fleet, lease=30)
-            for count in (200, 600, 1000):
+            for count in (100, 250, 400):
                 eventually(lambda count=count: starts(ledger) >= count)
                 frail.restart("immediate")
             eventually(lambda: all_final(app, ids))

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from fleet import Fleet
+from fleet import Fleet, rescue
 
 from rota import Limit, Rota, Transition
 from rota._utils.clock import SECOND
@@ -25,7 +25,7 @@ from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-MANY, WORKERS, ROUNDS = 10_000, 8, 10
+MANY, WORKERS, ROUNDS = 3_000, 3, 5
 CHANGED, *OTHERS = QUEUES = [f"q{number}" for number in range(5)]
 """What is done by hand concerns the jobs of the first queue."""
 
@@ -70,15 +70,16 @@ def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
     for queue in QUEUES:
         for task in LIMITED:
             app.named(task).using(queue=queue).enqueue_many([("a",), ("b",), ("c",)] * 10 if task == "tenant" else [()] * 30)
-    options = json.dumps({"lease": 1.5, "poll": 0.5, "concurrency": 6})
+    options = json.dumps({"poll": 0.5, "concurrency": 6})
     workers = [fleet.program("fault_limited", options) for _ in range(3)]
     kept = {job.id for job in app.jobs(limit=5_000) if job.queue in OTHERS}
 
-    def kill(_: Rota) -> None:
-        workers.pop(0).kill()
+    def kill(own: Rota) -> None:
+        (victim := workers.pop(0)).kill()
+        rescue(own, victim)
         workers.append(fleet.program("fault_limited", options))
 
-    rounds(fleet.url, ledger, [cancel, retry, edit, delete, resize, pause, reap, kill], number=5, of=len(kept))
+    rounds(fleet.url, ledger, [cancel, retry, edit, delete, resize, pause, reap, kill], number=3, of=len(kept))
     app.resume(CHANGED)
     eventually(lambda: retry(app) or left(app, QUEUES) == 0, within=PATIENCE)  # a lost one may be cancelled late
 

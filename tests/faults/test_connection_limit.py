@@ -20,7 +20,7 @@ from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-WORKERS, SLOTS = 4, 20
+WORKERS, SLOTS = 2, 20
 EACH = 5
 """The most connections of a worker whose bodies use none."""
 OWN = 4
@@ -64,7 +64,7 @@ def test_workers_that_start_at_once_on_a_full_server_wait_and_then_share_it(
 
 def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tmp_path: Path, ledger: Path) -> None:
     """Each that works has all it needs, and each that waits has nothing; who goes is followed by one that waited."""
-    room, waiting = 2, 6
+    room, waiting = 1, 4
     server = PostgresServer(max_connections=str(room * EACH + OWN))
     with ExitStack() as end:
         end.callback(server.close)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from fleet import Fleet, rows_of
+from fleet import Fleet, rows_of, wait_until_joined
 
 from rota import Rota
 from rota.errors import StoreUnavailable
@@ -58,6 +58,7 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
         frail.set("synchronous_standby_names", "*")
     app.migrate()
     workers = [fleet.worker(lease=5, concurrency=4) for _ in range(2)]
+    wait_until_joined(workers)
     enqueuer = fleet.program("fault_steady")
     eventually(lambda: starts(ledger) > 150, within=PATIENCE)
     passed_on = {row.id for row in rows_of(app, enqueuer.log.split()[:-1]) if row.state.final}  # its last line may be half one
@@ -65,12 +66,13 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
     frail.kill()
     with pytest.raises(StoreUnavailable):  # at once, although a standby is there
         app.named("quick").enqueue()
+    eventually(lambda: "away" in enqueuer.log)
     standby.promote()
-    eventually(lambda: enqueuer.log.count("again") == 1, within=PATIENCE)
+    eventually(lambda: enqueuer.log.partition("away")[2].split())
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
-    acknowledged = enqueuer.log.split().index("again")
-    ids = [line for line in enqueuer.log.split() if line != "again"]
+    acknowledged = enqueuer.log.split().index("away")
+    ids = [line for line in enqueuer.log.split() if line != "away"]
     there = {row.id for row in rows_of(app, ids)}
     lost = [number for number, job in enumerate(ids) if job not in there]
     assert lost == list(range(acknowledged - len(lost), acknowledged))  # the last of those that the first one took

@@ -22,8 +22,9 @@ pytestmark = pytest.mark.slow
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
 def test_an_idle_worker_gives_up_while_a_busy_one_still_releases_its_job(
-    kind: str, request: pytest.FixtureRequest, tmp_path: Path
+    kind: str, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("rota.worker.watchdog._FORCED_GRACE", 2 * PATIENCE)  # that of a worker with jobs
     begun, go = threading.Event(), threading.Event()
 
     def slow() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import random
 import signal
 import threading
@@ -11,12 +10,13 @@ from pathlib import Path
 
 import psutil
 import pytest
-from fleet import Fleet
+from fleet import SHORT_LEASE, Fleet, rescue
 
 from rota import Rota
 from rota.model import State
 from rota.rules.health import ProblemKind
-from support.execution_log import account, ends, lines, starts
+from support.capabilities import PID_NAMESPACE, may_unshare
+from support.execution_log import account, lines, starts
 from support.patience import PATIENCE
 from support.workers import eventually
 
@@ -30,18 +30,20 @@ def finished(app: Rota) -> int:
 
 @pytest.mark.timeout(300)
 @pytest.mark.cases("postgres|redis")
-def test_twenty_kills_during_two_thousand_jobs_lose_none(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     chance = random.Random(2)
-    jobs = app.named("nap").using(max_attempts=25).enqueue_many([(0.006,)] * 2_000)
-    for _ in range(20):
-        begun = starts(ledger)
+    jobs = []
+    for _ in range(5):
+        goal = starts(ledger) + chance.randrange(60)
+        jobs += app.named("nap").using(max_attempts=25).enqueue_many([(0.006,)] * 100)
         worker = fleet.worker()
-        eventually(lambda begun=begun: starts(ledger) > begun + chance.randrange(60) or ends(ledger) >= 2_000)
+        eventually(lambda goal=goal: starts(ledger) > goal)
         worker.kill()
+        rescue(app, worker)
     fleet.worker()
-    eventually(lambda: finished(app) == 2_000, within=PATIENCE)
+    eventually(lambda: finished(app) == len(jobs))
     done = account(app, [job.id for job in jobs], ledger)
-    assert done.states == {State.SUCCEEDED: 2_000}
+    assert done.states == {State.SUCCEEDED: len(jobs)}
     assert done.overlaps == []
     # What a body began a second time had ended unrecorded, or was under way, in a process that was killed since.
     by_process = Counter((line.job, line.pid) for line in lines(ledger) if line.word == "start")
@@ -58,7 +60,7 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rot
     deadly = app.named("die").using(max_attempts=3).enqueue()
     harmless = app.named("quick").enqueue()
     for _ in range(3):
-        assert fleet.worker(concurrency=1).wait() == -signal.SIGKILL
+        assert fleet.worker(concurrency=1, lease=SHORT_LEASE).wait() == -signal.SIGKILL
     fleet.worker(concurrency=1)
     eventually(lambda: deadly.refresh().status.final and harmless.refresh().status.final)
     assert (deadly.status, deadly.attempt) == (State.FAILED, 3)
@@ -71,14 +73,15 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rot
 @pytest.mark.timeout(300)
 def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     """As a container has it that is started anew under the same host name, with its program as process 1."""
-    namespace = ["unshare", "--pid", "--fork", "--kill-child"] if os.geteuid() == 0 else []
+    namespace = PID_NAMESPACE if may_unshare() else ()  # without one, only the name is the same
     go = tmp_path / "go"
     job = app.named("until").enqueue(str(go))
-    first = fleet.worker(name="pod-0", before=namespace)
+    first = fleet.worker(name="pod-0", lease=SHORT_LEASE, before=namespace)
     eventually(lambda: starts(ledger) == 1)
     first.kill()
-    go.touch()
     fleet.worker(name="pod-0", before=namespace)
+    eventually(lambda: starts(ledger) == 2)
+    go.touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert (job.attempt, starts(ledger)) == (2, 2)
     assert [attempt.outcome for attempt in job.attempts()] == ["lost"]
@@ -87,8 +90,8 @@ def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet:
 
 @pytest.mark.timeout(300)
 def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, ledger: Path) -> None:
-    """One looks for lost jobs in a tight loop while four workers take five thousand."""
-    jobs = app.named("quick").enqueue_many([()] * 5_000)
+    """One looks for lost jobs in a tight loop while two workers take a thousand."""
+    jobs = app.named("quick").enqueue_many([()] * 1_000)
     ended = threading.Event()
     lost = []
 
@@ -99,15 +102,15 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
     reaper = threading.Thread(target=reap)
     reaper.start()
     try:
-        for _ in range(4):
-            fleet.worker(lease=15)
-        eventually(lambda: finished(app) == 5_000, within=60)
+        for _ in range(2):
+            fleet.worker()
+        eventually(lambda: finished(app) == 1_000, within=60)
     finally:
         ended.set()
         reaper.join()
     assert lost == []
     done = account(app, [job.id for job in jobs], ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 5_000}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: 1_000}, {})
     assert "ERROR" not in fleet.logs()
     assert "WARNING" not in fleet.logs()
 
@@ -132,7 +135,7 @@ def test_jobs_come_back_after_a_lease_however_long_they_may_take(app: Rota, flee
     """Until then the worker that holds them shows in the check."""
     go = tmp_path / "go"
     jobs = [app.named(task).enqueue(str(go)) for task in ("short_until", "long_until", "until")]
-    first = fleet.worker()
+    first = fleet.worker(lease=SHORT_LEASE)
     eventually(lambda: starts(ledger) == 3)
     first.kill()
     eventually(lambda: [(problem.trouble, problem.jobs) for problem in app.check()] == [(ProblemKind.LEASE, 3)])

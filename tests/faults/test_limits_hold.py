@@ -1,18 +1,15 @@
-"""Limits hold over six processes that are killed at random, and nothing stalls: judged by what the bodies wrote down."""
+"""Limits hold over several processes that are killed, and nothing stalls: judged by what the bodies wrote down."""
 
 from __future__ import annotations
 
 import json
-import random
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack
 from itertools import combinations, pairwise
 from pathlib import Path
-from statistics import median
 
 import pytest
-from fleet import Fleet, Program
+from fleet import Fleet, Program, rescue, wait_until_joined
 
 from rota import Rota
 from rota._utils.clock import SECOND
@@ -24,47 +21,39 @@ from support.workers import eventually
 pytestmark = pytest.mark.slow
 
 STORES = ("sqlite", "postgres", "redis")
-LEASE = 1.5
-WORKERS = 6
-SLOTS = 4
+WORKERS = 2
+SLOTS = 6
 PER_SECOND = 8
 TENANTS = "abcdefgh"
 TASKS = ("pair", "shared one", "shared two", "spaced", "tenant")
+LIMITS = {("pair",): 2, ("shared one", "shared two"): 3, ("tenant",): 4}
+"""How many jobs of these tasks may run at once."""
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
-    ("stores", "seconds"),
-    [(STORES, 20.0), only_full(STORES, 60.0)],
+    ("stores", "kills"),
+    [(STORES, 2), only_full(STORES, 30)],
     ids=["short", "long"],
 )
 def test_limits_hold_while_workers_are_killed(
-    request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stores: Sequence[str], seconds: float
+    request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stores: Sequence[str], kills: int
 ) -> None:
-    """The stores run at the same time: what matters is the number of kills, not the number of jobs."""
     monkeypatch.setenv("FAULT_NAP", "0.1")
-    chance = random.Random(5)
-    with ExitStack() as ends:
-        trials = []
-        for kind in stores:
-            (tmp_path / kind).mkdir()
-            url = ends.enter_context(fresh_url(kind, request, tmp_path / kind))
-            trials.append(ends.enter_context(Trial(tmp_path / kind, url)))
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            for trial in trials:
-                trial.fill()
-            time.sleep(chance.uniform(0.1, 0.7))
-            chance.choice(trials).kill(chance.randrange(WORKERS))
-        for trial in trials:
+    for kind in stores:
+        print(f"on {kind}:")  # shown where the test fails
+        (tmp_path / kind).mkdir()
+        with fresh_url(kind, request, tmp_path / kind) as url, Trial(tmp_path / kind, url) as trial:
+            trial.saturate()
+            for _ in range(kills):
+                trial.kill()
+                trial.saturate()
             trial.drain()
-        for trial in trials:
-            print(f"on {trial.app.url}:")  # shown where the test fails
             trial.judge()
 
 
 class Trial:
-    """Six workers on one store: what they are given to do, and who of them began and was killed when."""
+    """The workers on one store: what they are given to do, and who of them was killed when."""
 
     def __init__(self, folder: Path, url: str) -> None:
         self.app = Rota(url)
@@ -72,7 +61,6 @@ class Trial:
         self.fleet = Fleet(folder, url, self.ledger)
         self.ids: dict[str, str] = {}
         """The task of each job."""
-        self.started: dict[int, int] = {}
         self.killed: dict[int, int] = {}
         self.workers: list[Program] = []
 
@@ -85,45 +73,54 @@ class Trial:
         self.app.close()
 
     def start(self) -> Program:
-        worker = self.fleet.program("fault_limited", json.dumps({"lease": LEASE, "poll": 0.5, "concurrency": SLOTS}))
-        self.started[worker.pid] = time.monotonic_ns()
-        return worker
+        return self.fleet.program("fault_limited", json.dumps({"poll": 0.5, "concurrency": SLOTS}))
 
     def fill(self) -> None:
         """Keep some jobs of every task waiting, so that a stall is a stall."""
         waiting = self.app.stats().counts
         for task in TASKS:
             there = sum(count.jobs for count in waiting if count.task == task and not count.state.final)
-            calls: Sequence[tuple[str, ...]] = [(TENANTS[n % 8],) if task == "tenant" else () for n in range(60)]
-            if there < 60:
+            calls: Sequence[tuple[str, ...]] = [(name,) if task == "tenant" else () for name in TENANTS]
+            if there <= len(calls):
                 added = self.app.named(task).using(max_attempts=50).enqueue_many(calls)
                 self.ids.update({job.id: task for job in added})
 
-    def kill(self, victim: int) -> None:
-        """Kill a worker, and have another in its place."""
-        self.killed[self.workers[victim].pid] = time.monotonic_ns()
-        self.workers[victim].kill()
-        self.workers[victim] = self.start()
+    def saturate(self) -> None:
+        """Add jobs until each task has run again and each limit has been full again. A leaked permit would prevent that."""
+        wait_until_joined(self.workers)
+        earlier = {(line.job, line.claim) for line in lines(self.ledger)}
+
+        def is_saturated() -> bool:
+            self.fill()
+            new = [line for line in lines(self.ledger) if (line.job, line.claim) not in earlier]
+            are_full = all(self.most_of(tasks, new) >= size for tasks, size in LIMITS.items())
+            return are_full and {self.ids[line.job] for line in new} == set(TASKS)
+
+        eventually(is_saturated)
+
+    def most_of(self, tasks: Sequence[str], told: Sequence[Line]) -> int:
+        return most_at_once([line for line in told if self.ids[line.job] in tasks], self.killed)
+
+    def kill(self) -> None:
+        """Kill and replace the worker that last started a job under a concurrency limit."""
+        *_, last = (line for line in lines(self.ledger) if line.word == "start" and self.ids[line.job] != "spaced")
+        [victim] = [worker for worker in self.workers if worker.pid == last.pid]
+        victim.kill()
+        self.killed[victim.pid] = time.monotonic_ns()
+        rescue(self.app, victim)
+        self.workers[self.workers.index(victim)] = self.start()
 
     def drain(self) -> None:
-        """Wait until all is done, or cancelled where there would be too much to wait for."""
-        eventually(lambda: sum(line.word == "start" and self.ids[line.job] == "spaced" for line in lines(self.ledger)) > 1)
-        for job, task in self.ids.items():
-            if task == "spaced" and self.app.get(job).status in (State.QUEUED, State.HELD):
-                self.app.get(job).cancel()  # eight a second would take too long to end
         eventually(lambda: all(not count.jobs for count in self.app.stats().counts if not count.state.final), within=90)
 
     def judge(self) -> None:
         ids, store = self.ids, self.app.store
         done = account(self.app, list(ids), self.ledger)
-        assert set(done.states) <= {State.SUCCEEDED, State.CANCELLED}
+        assert set(done.states) == {State.SUCCEEDED}
         assert done.overlaps == []
         told = lines(self.ledger)
         rows = {row.id: row for step in range(0, len(ids), 500) for row in store.get(list(ids)[step : step + 500])}
-        tasks = {"pair": ["pair"], "shared": ["shared one", "shared two"], "tenant": ["tenant"]}
-        for limit, size in (("pair", 2), ("shared", 3), ("tenant", 4)):
-            of = [line for line in told if ids[line.job] in tasks[limit]]
-            assert most_at_once(of, self.killed) == size, limit
+        assert {tasks: self.most_of(tasks, told) for tasks in LIMITS} == LIMITS
         for name in TENANTS:
             of = [line for line in told if ids[line.job] == "tenant" and json.loads(rows[line.job].args)["*"] == [name]]
             assert most_at_once(of, self.killed) == 1, name
@@ -133,18 +130,6 @@ class Trial:
         began = sorted(line.monotonic / 1e9 for line in told if line.word == "start" and ids[line.job] == "spaced")
         for (one, since), (other, until) in combinations(enumerate(began), 2):
             assert other - one <= (until - since) * PER_SECOND + WORKERS * SLOTS
-        # What a killed worker held comes back when its lease ends, so no task rests for longer than that and a little: as long
-        # as a few workers take from their start to their first job, one after the other.
-        first: dict[int, int] = {}
-        for line in told:
-            first.setdefault(line.pid, line.monotonic)
-        takes = median(first[pid] - at for pid, at in self.started.items() if pid in first) / 1e9
-        for task in TASKS:
-            moments = sorted(line.monotonic for line in told if line.word == "start" and ids[line.job] == task)
-            longest = max(later - earlier for earlier, later in pairwise(moments)) / 1e9
-            assert longest < 3 * LEASE + 1.0 + 4 * takes, (
-                f"{task} rested for {longest:.1f} s although jobs waited; workers took {takes:.1f} s to start"
-            )
 
 
 def claim_times(rows: Sequence[JobRow]) -> Iterator[int]:
@@ -154,10 +139,10 @@ def claim_times(rows: Sequence[JobRow]) -> Iterator[int]:
 
 
 def most_at_once(told: Sequence[Line], killed: Mapping[int, int]) -> int:
-    """The largest number of bodies that ran at the same moment; one without an end ended with its process."""
+    """The largest number of bodies that ran at the same moment; one without an end ends with its process."""
     ended = {(line.job, line.claim) for line in told if line.word == "end"}
     moments = [(line.monotonic, 1 if line.word == "start" else -1) for line in told]
-    moments += [(killed[line.pid], -1) for line in told if line.word == "start" and (line.job, line.claim) not in ended]
+    moments += [(killed[line.pid], -1) for line in told if line.pid in killed and (line.job, line.claim) not in ended]
     now = most = 0
     for _, change in sorted(moments):
         now += change

@@ -11,7 +11,7 @@ from pathlib import Path
 from zipfile import ZipFile
 
 import pytest
-from fleet import Fleet, Program
+from fleet import Fleet, Program, wait_until_joined
 
 from rota import Rota
 from rota.model import State
@@ -41,10 +41,10 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log
-    options = json.dumps({"lease": 3, "poll": 0.5, "concurrency": 4})
+    options = json.dumps({"lease": 15, "poll": 0.5, "concurrency": 4})
     old = fleet.program("fault_limited", options, packages=[earlier])
-    pairs = fleet.program("fault_enqueuer", "2", "0", "pair", packages=[earlier])
-    free = fleet.program("fault_enqueuer", "120", "0", "free", packages=[earlier])
+    pairs = fleet.program("fault_enqueuer", "2", "pair", packages=[earlier])
+    free = fleet.program("fault_enqueuer", "120", "free", packages=[earlier])
     assert pairs.wait() == 0
     eventually(lambda: lines(ledger), within=PATIENCE)
     with Rota(url) as app:
@@ -61,6 +61,7 @@ def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, ur
         eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
         # What the older one had begun when it was too old it recorded or handed back, so nothing was lost and ran again.
         assert [note.outcome for id in ids for note in app.store.attempts(id) if note.outcome == "lost"] == []
+    wait_until_joined([new])
     stop(new)
     told = lines(ledger)
     assert {line.job for line in told} == set(ids)

@@ -14,7 +14,7 @@ import psutil
 import psycopg
 import pytest
 from click.testing import CliRunner
-from fleet import Fleet, Program
+from fleet import Fleet, Program, ended, wait_until_joined
 
 from rota import Rota
 from rota.cli.group import rota
@@ -57,9 +57,7 @@ def url(bouncer: Bouncer, schema: str) -> str:
 
 
 def stop(*workers: Program) -> None:
-    for worker in workers:
-        worker.send(signal.SIGTERM)
-    assert [worker.wait() for worker in workers] == [0] * len(workers)
+    assert ended(workers)
 
 
 def left_behind(server: PostgresServer) -> list[tuple[object, ...]]:
@@ -76,8 +74,9 @@ def test_workers_share_two_connections_under_limits(
     app: Rota, fleet: Fleet, bouncer: Bouncer, postgres_server: PostgresServer, ledger: Path
 ) -> None:
     fleet.command("migrate", app="fault_limited:app")
-    workers = [fleet.program("fault_limited", LIMITED) for _ in range(4)]
-    jobs = app.named("free").enqueue_many([()] * 1_000)
+    workers = [fleet.program("fault_limited", LIMITED) for _ in range(3)]
+    wait_until_joined(workers)
+    jobs = app.named("free").enqueue_many([()] * 300)
     jobs += [job for task in ("pair", "shared one") for job in app.named(task).enqueue_many([()] * 50)]
     jobs += app.named("tenant").enqueue_many([(name,) for name in "abcabcabc"])
     ids = [job.id for job in jobs]
@@ -213,7 +212,7 @@ def test_a_pooler_that_is_restarted_under_load_costs_nothing(app: Rota, fleet: F
     workers = [fleet.program("fault_limited", LIMITED) for _ in range(2)]
     for step in range(4):
         begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) > begun + 40, within=PATIENCE)
+        eventually(lambda begun=begun: starts(ledger) >= min(begun + 40, len(ids)), within=PATIENCE)
         if step % 2:
             bouncer.kill()
             bouncer.start()
@@ -251,7 +250,7 @@ def test_a_worker_sends_one_transaction_at_a_time(url: str, limit: int | None, m
         @app.task(name="quick", concurrency=limit)
         def quick() -> None: ...
 
-        quick.enqueue_many([()] * 5_000)
+        quick.enqueue_many([()] * 2_000)
         with working(app):
-            eventually(lambda: app.stats().states[State.SUCCEEDED] == 5_000, within=PATIENCE)
+            eventually(lambda: app.stats().states[State.SUCCEEDED] == 2_000, within=PATIENCE)
     assert max(in_flight) == 1

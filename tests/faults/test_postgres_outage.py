@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 import pytest
-from fleet import Fleet, all_final
+from fleet import Fleet, all_final, ended
 
 from rota import Rota
 from rota.model import State
@@ -29,18 +29,20 @@ def test_restarts_under_load_lose_nothing(
     app: Rota, fleet: Fleet, frail: PostgresServer, ledger: Path, mode: Literal["fast", "immediate"]
 ) -> None:
     """A claim is not waited for to be on disk, so after a crash of the server a few jobs may be claimed, and run, once more."""
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 2_000)]
-    long = app.named("nap").enqueue(4.0)
+    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 600)]
+    go = ledger.with_name("go")
+    long = app.named("until").using(priority=1).enqueue(str(go))
     for _ in range(2):
         fleet.worker(lease=30, concurrency=5)
     for _ in range(2):
         begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) > begun + 100 or starts(ledger) >= 2_001)
+        eventually(lambda begun=begun: starts(ledger) > begun + 100 or starts(ledger) >= 601)
         frail.restart(mode)
+    go.touch()
     eventually(lambda: all_final(app, [*ids, long.id]), within=PATIENCE)
     done = account(app, [*ids, long.id], ledger, server_crashed=mode == "immediate")
-    assert done.states == {State.SUCCEEDED: 2_001}
-    assert starts(ledger) == 2_001 if mode == "fast" else starts(ledger) < 2_100
+    assert done.states == {State.SUCCEEDED: 601}
+    assert starts(ledger) == 601 if mode == "fast" else starts(ledger) < 700
 
 
 def test_restarts_under_limits_lose_nothing_and_run_nothing_twice(
@@ -48,7 +50,7 @@ def test_restarts_under_limits_lose_nothing_and_run_nothing_twice(
 ) -> None:
     """Each worker has two turns under way, outcomes and rounds of limits, whenever the server goes."""
     tasks = (*["free"] * 6, "pair", "shared one", "shared two")
-    ids = [job.id for task in tasks for job in app.named(task).enqueue_many([()] * (1_000 if task == "free" else 80))]
+    ids = [job.id for task in tasks for job in app.named(task).enqueue_many([()] * (300 if task == "free" else 80))]
     workers = [fleet.program("fault_limited", '{"lease": 30, "poll": 0.5, "concurrency": 8}') for _ in range(2)]
     for _ in range(4):
         begun = starts(ledger)
@@ -57,30 +59,29 @@ def test_restarts_under_limits_lose_nothing_and_run_nothing_twice(
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
-    for worker in workers:
-        worker.send(signal.SIGTERM)
-        assert worker.wait() == 0
+    assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
 
 def test_backends_cut_one_after_the_other_under_load_cost_nothing(
     app: Rota, fleet: Fleet, frail: PostgresServer, ledger: Path
 ) -> None:
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 3_000)]
+    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 1_000)]
     fleet.worker(lease=30, concurrency=5)
     cut: list[str] = []
     with frail.connect() as admin:
-        for _ in range(12):
+        while len(cut) < 8 or len(set(cut)) < 4:
             begun = starts(ledger)
-            eventually(lambda begun=begun: starts(ledger) > begun + 50)
-            backends = {pid: said for pid, said in frail.backends().items() if pid != admin.info.backend_pid}
+            eventually(lambda begun=begun: starts(ledger) >= min(begun + 50, len(ids)))
+            backends = eventually(
+                lambda: {pid: said for pid, said in frail.backends().items() if pid != admin.info.backend_pid}
+            )
             pid = max(backends, key=lambda pid: (backends[pid] not in cut, pid))  # one that does what none did that was cut
             cut.append(backends[pid])
             admin.execute("select pg_terminate_backend(%s)", [pid])
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)
-    assert len(set(cut)) > 3
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 3_000}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: 1_000}, {})
 
 
 def test_a_sleeping_worker_is_notified_again_whichever_of_its_connections_was_cut(

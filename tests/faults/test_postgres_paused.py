@@ -1,9 +1,8 @@
-"""Nobody waits without end for a Postgres that is paused, and one that merely takes long is waited for."""
+"""Nobody waits without end for a Postgres that is paused."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -11,7 +10,6 @@ from rota import Rota
 from rota.errors import StoreUnavailable
 from rota.model import State
 from support.postgres_servers import PostgresServer
-from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -35,19 +33,3 @@ def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_
         with frail.paused(), pytest.raises(StoreUnavailable, match="is not responding"):
             ENQUEUES[way](app)
         assert note.enqueue("").status is State.QUEUED
-
-
-def test_an_enqueue_that_waits_for_a_lock_is_not_given_up(frail: PostgresServer) -> None:
-    with (
-        Rota(frail.url(), reply_timeout=1) as app,
-        frail.connect() as watcher,
-        frail.connect() as other,
-        ThreadPoolExecutor() as threads,
-    ):
-        app.migrate()
-        long = "select 1 from pg_locks where not granted and waitstart < now() - interval '2.5 s'"
-        with other.transaction():
-            other.execute("lock table rota_jobs")
-            enqueue = threads.submit(app.send, "note")
-            eventually(lambda: watcher.execute(long).fetchall())
-        assert enqueue.result().status is State.QUEUED

@@ -60,9 +60,9 @@ def ended(pid: int) -> bool:
 
 
 def test_a_worker_runs_on_a_system_without_the_signals_of_unix(app: Rota, fleet: Fleet, ledger: Path) -> None:
-    worker = fleet.worker(without=UNIX_ONLY)
+    worker = fleet.worker(without=UNIX_ONLY, shutdown_timeout=0.1)
     jobs = [app.named(task).enqueue(0.1) for task in ("nap", "anap", "hog_isolated")]
-    overrun = app.named("limited").using(max_attempts=1).enqueue(2.0)
+    overrun = app.named("limited").using(max_attempts=1).enqueue(600.0)
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
     eventually(lambda: overrun.refresh().status is State.FAILED)
     worker.send(signal.SIGINT)

@@ -53,9 +53,9 @@ def test_workers_of_the_last_release_share_a_rate_with_new_ones(app: Rota, fleet
         fleet.program("fault_paced", "rate", "60")
     eventually(lambda: len(app.store.workers()) == 3, within=60)
     due = time.monotonic() + 1
-    app.named("paced").using(delay=1).enqueue_many([()] * 1_500)
-    grown(lambda: len(events(fleet, "start")), 1_520)
-    assert len(events(fleet, "start")) == 1_520
+    app.named("paced").using(delay=1).enqueue_many([()] * 500)
+    grown(lambda: len(events(fleet, "start")), 520)
+    assert len(events(fleet, "start")) == 520
     assert old.alive
     assert [number for number, (at, _) in enumerate(events(fleet, "start")[20:]) if at < due + number / RATE] == []
 

@@ -74,13 +74,13 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
 def test_a_worker_with_a_skewed_clock_is_rescued_and_rescues_correctly(app: Rota, fleet: Fleet, wrong: int) -> None:
     dying = started(fleet, wrong)
     job = app.named("tenant").using(max_attempts=3).enqueue("a")
-    stuck = app.named("pair").using(max_attempts=3).enqueue_many([()] * 500)
+    stuck = app.named("pair").using(max_attempts=3).enqueue_many([()] * 100)
     eventually(lambda: job.refresh().status.final, within=PATIENCE)
     dying.kill()
     reaping = started(fleet, -wrong)
     eventually(lambda: all(row.state.final for row in rows_of(app, [each.id for each in stuck])), within=PATIENCE)
     assert {row.state for row in rows_of(app, [each.id for each in stuck])} == {State.SUCCEEDED}
-    eventually(lambda: len(app.workers()) == 1)
+    eventually(lambda: [worker.pid for worker in app.workers()] == [reaping.pid])
     reaping.send(signal.SIGTERM)
     assert reaping.wait() == 0
 

@@ -169,13 +169,13 @@ def test_a_killed_primary_loses_only_its_last_jobs(cluster: RedisCluster, prefix
 
 def test_a_half_migrated_store_is_unavailable_and_unchanged(cluster: RedisCluster, prefix: str, url: str) -> None:
     with Rota(url, reply_timeout=0.3) as app:
-        first = app.named("quick").using(key="once").enqueue()
+        first = eventually(app.named("quick").using(key="once").enqueue)  # a busy machine can exceed the timeout too
         with cluster.migrating(prefix):
             with pytest.raises(StoreUnavailable, match=r"the slot of the jobs is migrating .* --cluster fix"):
                 app.named("quick").using(key="once").enqueue()
             with pytest.raises(StoreUnavailable, match="is migrating"):
                 list(app.store.key_values().dump())
-        assert [job.id for job in app.jobs()] == [first.id]
+        assert [job.id for job in eventually(app.jobs)] == [first.id]
 
 
 def test_a_transaction_is_repeated_at_the_new_primary(cluster: RedisCluster, prefix: str, url: str) -> None:

@@ -96,7 +96,8 @@ def test_an_idle_worker_holds_three_to_six_and_one_app_that_enqueues_from_one_th
         assert len(frail.clients()) == 1
         with working(app, concurrency=100):
             eventually(lambda: app.stats().states[State.SUCCEEDED] == 1)
-            assert 1 + FEWEST <= len(frail.clients()) <= 1 + OF_A_WORKER
+            eventually(lambda: len(frail.clients()) >= 1 + FEWEST)
+            assert len(frail.clients()) <= 1 + OF_A_WORKER
     eventually(lambda: frail.clients() == {})
 
 
@@ -105,7 +106,8 @@ def test_each_size_that_is_set_holds(frail: RedisServer) -> None:
     for most in (1, 2, 7):
         with Rota(frail.url(), max_size=most) as app, watched(frail) as seen, ThreadPoolExecutor(30) as pool:
             list(pool.map(lambda _, app=app: app.named("plain").enqueue(), range(300)))
-        assert 1 <= max(seen) <= most
+            eventually(lambda seen=seen: max(seen))
+        assert max(seen) <= most
         eventually(lambda: frail.clients() == {})
     with frail.client() as client:
         assert client.zcard("{rota}:all") == 900

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fleet import Fleet, rows_of
+from fleet import Fleet, rows_of, wait_until_joined
 
 from rota import Rota
 from rota.errors import StoreUnavailable
@@ -60,15 +60,16 @@ def test_workers_go_on_at_the_replica_that_took_over(
     Its replica may not know of the last claims and ends either, so the jobs of these run once more.
     """
     workers = [fleet.worker(lease=5, concurrency=4) for _ in range(2)]
+    wait_until_joined(workers)
     enqueuer = fleet.program("fault_steady")
     eventually(lambda: starts(ledger) > 150, within=PATIENCE)
     primary.kill()
-    eventually(lambda: enqueuer.log.count("again") == 1, within=PATIENCE)
+    eventually(lambda: enqueuer.log.partition("away")[2].split())
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
     assert replica.info("replication")["role"] == "master"
-    acknowledged = enqueuer.log.split().index("again")
-    ids = [line for line in enqueuer.log.split() if line != "again"]
+    acknowledged = enqueuer.log.split().index("away")
+    ids = [line for line in enqueuer.log.split() if line != "away"]
     # A Sentinel may doubt the new primary at first, too.
     there = eventually(lambda: {row.id for row in rows_of(app, ids)}, within=PATIENCE)
     lost = [number for number, job in enumerate(ids) if job not in there]

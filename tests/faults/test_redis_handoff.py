@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from fleet import Fleet, all_final, ended
+from fleet import SHORT_LEASE, Fleet, all_final, ended
 
 from rota import Rota
 from rota.model import State
@@ -54,7 +54,7 @@ def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them
     eventually(lambda: starts(ledger) > begun + 50)
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
-    ids = [line for line in enqueuer.log.split() if line != "again"]
+    ids = [line for line in enqueuer.log.split() if line != "away"]
     eventually(lambda: all_final(app, ids), within=PATIENCE)
     done = account(app, ids, ledger)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
@@ -65,7 +65,9 @@ def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them
 def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one_is_lost(
     app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
 ) -> None:
-    frozen, other = (fleet.worker(lease=1.5, poll=600) for _ in range(2))
+    frozen = fleet.worker(lease=SHORT_LEASE, poll=600)
+    asleep(frail_redis, 1)  # so that the other worker watches its lease from the start
+    other = fleet.worker(poll=600)
     asleep(frail_redis, 2)
     frozen.send(signal.SIGSTOP)
     ids = [app.named("quick").enqueue().id for _ in range(10)]

@@ -11,7 +11,7 @@ from types import ModuleType
 
 import pytest
 from click.testing import CliRunner
-from fleet import Fleet, all_final, ended
+from fleet import SHORT_LEASE, Fleet, all_final, ended
 from redis import Redis
 
 from rota import Job, Rota
@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 EACH = 100
 """How many jobs lose their keys in each state."""
-BUSY = 1_500
+BUSY = 600
 
 
 @pytest.fixture
@@ -129,11 +129,11 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
 ) -> None:
     go = tmp_path / "go"
     long = app.named("until").using(max_attempts=9).enqueue(str(go))
-    jobs = app.named("nap").using(max_attempts=9).enqueue_many([(0.002,)] * 1_000)
+    jobs = app.named("nap").using(max_attempts=9).enqueue_many([(0.005,)] * 400)
     late = app.named("quick").using(delay=2.0, max_attempts=9).enqueue_many([()] * 50)
     keyed = [app.named("quick").using(key=f"{number}", delay=1.0).enqueue() for number in range(20)]
-    workers = [fleet.worker(lease=1.5, poll=0.5) for _ in range(2)]
-    eventually(lambda: starts(fleet.ledger) > 200, within=PATIENCE)
+    workers = [fleet.worker(lease=SHORT_LEASE, poll=0.5) for _ in range(2)]
+    eventually(lambda: starts(fleet.ledger) > 50, within=PATIENCE)
     if name == "running":
         assert sum(keys.delete(f"{{rota}}:running:{worker.id}") for worker in app.workers()) > 0
     else:

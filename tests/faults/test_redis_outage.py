@@ -14,7 +14,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from fleet import Fleet, all_final, ended, rows_of
+from fleet import SHORT_LEASE, Fleet, all_final, ended, rows_of
 
 from rota import Rota, current_job
 from rota._utils.clock import SECOND
@@ -90,14 +90,13 @@ def test_under_load_none_of_it_loses_or_repeats_a_job(
     long = app.named("until").enqueue(str(go))
     workers = [fleet.worker(lease=30, concurrency=5) for _ in range(2)]
     for harm in HARMS:
-        ids += [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 250)]
-        begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) > begun + 100)
+        ids += [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 100)]
+        eventually(lambda ids=ids: starts(ledger) > len(ids) - 80)
         harm(frail_redis)
     go.touch()
     eventually(lambda: all_final(app, [*ids, long.id]), within=PATIENCE)
     done = account(app, [*ids, long.id], ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 2_001}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids) + 1}, {})
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
@@ -128,18 +127,20 @@ def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_times(
     app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, fsync: str
 ) -> None:
     frail_redis.set(appendfsync=fsync)
-    workers = [fleet.worker(lease=5) for _ in range(2)]
+    workers = [fleet.worker() for _ in range(2)]
     enqueuer = fleet.program("fault_steady")
     crashes = []
     for _ in range(2):
         begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) > begun + 150, within=PATIENCE)
+        eventually(lambda begun=begun: starts(ledger) > begun + 50, within=PATIENCE)
+        frail_redis.kill()
         crashes.append(time.time_ns() // 1_000)
-        crash(frail_redis)
-        eventually(lambda: enqueuer.log.count("again") == len(crashes), within=PATIENCE)
+        eventually(lambda: enqueuer.log.split()[-1] == "away")
+        frail_redis.start()
+        eventually(lambda: enqueuer.log.split()[-1] != "away")
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
-    ids = [line for line in enqueuer.log.split() if line != "again"]
+    ids = [line for line in enqueuer.log.split() if line != "away"]
     kept = {row.id: row.created_at for row in rows_of(app, ids)}
     if fsync == "always":
         assert len(kept) == len(ids)
@@ -199,7 +200,7 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
     fleet: Fleet, frail_redis: RedisServer, url: str
 ) -> None:
     with Rota(url) as app, frail_redis.client() as admin, ThreadPoolExecutor(1) as beside:
-        app.named("later").using(delay=3_600).enqueue_many([()] * 1_000)
+        app.named("later").using(delay=3_600).enqueue_many([()] * 6_000)
         # Microseconds for each job, and the bytes after which the server looks whether anybody asks it for something.
         frail_redis.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
         admin.bgrewriteaof()
@@ -225,7 +226,7 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
 ) -> None:
     """It may take a job back from a worker that could not beat, and hear that one afterwards."""
     ids = [job.id for job in app.named("nap").enqueue_many([(0.02,)] * 300)]
-    workers = [fleet.worker(lease=1.5) for _ in range(2)]
+    workers = [fleet.worker(lease=SHORT_LEASE) for _ in range(2)]
     eventually(lambda: starts(ledger) > 50)
     frail_redis.pause()
     threading.Event().wait(2.5)
@@ -241,8 +242,8 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
 
 def test_a_round_trip_without_a_reply_times_out_like_any_other_call(frail_redis: RedisServer) -> None:
     with closing(open_store(frail_redis.url(), reply_timeout=0.5)) as store:
-        worker = join(store)
-        with closing(store.line()) as line:
+        worker = eventually(lambda: join(store))  # a busy machine can exceed the timeout too
+        with closing(eventually(store.line)) as line:
             frail_redis.pause()
             line.post(worker, [], ClaimRequest(worker, ("default",), 1))
 

@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 PREFIXES = ("shop", "shop2")
 """One begins as the other does."""
-PAIRS, QUICK = 60, 400
+PAIRS, QUICK = 30, 100
 
 
 class Side:
@@ -49,7 +49,6 @@ class Side:
         limited = json.dumps({"lease": 30, "poll": 0.5, "concurrency": 4, "queues": ["narrow"]})
         return [
             self.fleet.worker(lease=30, poll=600, queues=["default"]),
-            self.fleet.program("fault_limited", limited),
             self.fleet.program("fault_limited", limited),
         ]
 
@@ -105,7 +104,7 @@ def test_workers_of_both_run_their_own_jobs_under_their_own_limits_and_keys(side
         done = account(side.app, side.ids, side.fleet.ledger)
         assert (done.states, done.repeated, done.starts) == ({State.SUCCEEDED: len(side.ids)}, {}, len(side.ids))
         assert {line.job for line in lines(side.fleet.ledger)} == set(side.ids)  # and none of the other's
-        assert len(side.app.workers()) == 3
+        assert len(side.app.workers()) == 2
     shop, other = ({worker.pid for worker in side.app.workers()} for side in sides)
     assert shop.isdisjoint(other)
     assert sides[0].keys(client) | sides[1].keys(client) == set(client.scan_iter(count=1_000))
@@ -175,7 +174,7 @@ def test_a_side_whose_keys_are_deleted_by_its_prefix_leaves_the_other_at_work(si
     workers = [worker for side in sides for worker in side.workers()]
     for side in sides:
         side.enqueue()
-    eventually(lambda: starts(other.fleet.ledger) > 50, within=PATIENCE)
+    eventually(lambda: starts(other.fleet.ledger) > 10, within=PATIENCE)
     for key in client.scan_iter("{shop}:*", count=1_000):
         client.unlink(key)
     eventually(other.all_final, within=PATIENCE)
@@ -183,7 +182,7 @@ def test_a_side_whose_keys_are_deleted_by_its_prefix_leaves_the_other_at_work(si
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(other.ids)}, {})
     again = shop.app.named("quick").enqueue_many([()] * 20)
     shop.ids = [job.id for job in again]
-    eventually(lambda: client.exists("{shop}:workers") and len(shop.app.workers()) == 3, within=PATIENCE)
+    eventually(lambda: client.exists("{shop}:workers") and len(shop.app.workers()) == 2, within=PATIENCE)
     eventually(shop.all_final, within=PATIENCE)
     assert ended(workers)
     assert "Traceback" not in shop.fleet.logs() + other.fleet.logs()

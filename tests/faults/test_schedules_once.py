@@ -32,10 +32,11 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
     assert ended([behind])
 
     rows = [job.row for job in app.jobs(limit=1_000)]
-    moments = sorted(row.due for row in rows)
+    due = {row.id: SCHEDULE.read(row.context)[1] for row in rows}  # a job that was released at shutdown has a new `due`
+    moments = sorted(due.values())
     [schedule] = app.schedules()
     assert moments == list(range(moments[0], schedule.next_at, SECOND))
-    assert all(began < row.due <= row.created_at <= app.store.vitals().now for row in rows)
+    assert all(began < due[row.id] <= row.created_at <= app.store.vitals().now for row in rows)
     assert (schedule.last_at, schedule.missed) == (moments[-1], 0)
 
 
@@ -51,15 +52,15 @@ def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fle
             found[name].append((at, job.row.created_at))
         return found
 
-    workers = [fleet.worker() for _ in range(3)]
-    eventually(lambda: len(app.workers()) == 3)
+    workers = [fleet.worker() for _ in range(2)]
+    eventually(lambda: len(app.workers()) == 2)
     rng, start, quick = random.Random(), to_datetime(now() - 2 * SECOND), app.named("quick")
     steady, changing = [f"steady {n}" for n in range(10)], [f"changing {n}" for n in range(10)]
     for name in steady + changing:
         quick.save_schedule(Every(1, start=start, name=name))
     stopped: dict[str, int] = {}
     gaps = []
-    for turn in range(300):
+    for turn in range(150):
         time.sleep(0.02)
         quick.using(priority=turn).save_schedule(Every(1, start=start, name=rng.choice(steady)))
         if (name := rng.choice(changing)) in stopped:

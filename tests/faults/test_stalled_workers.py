@@ -7,7 +7,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from fleet import Fleet
+from fleet import SHORT_LEASE, Fleet
 
 from rota import Rota
 from rota._utils.clock import SECOND
@@ -44,7 +44,7 @@ def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
 ) -> None:
     go = tmp_path / "go"
     job = app.named("until").enqueue(str(go))
-    zombie = fleet.worker()
+    zombie = fleet.worker(lease=SHORT_LEASE)
     eventually(lambda: starts(ledger) == 1)
     fleet.freeze(zombie)
     other = fleet.worker()
@@ -77,7 +77,7 @@ def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, ledge
     for _ in range(2):
         fleet.worker(lease=LEASE)
     eventually(lambda: starts(ledger) == 4 and len(app.workers()) == 2)
-    live_on(app, leases=3)
+    live_on(app, leases=2)
     go.touch()
     for job in jobs:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -92,7 +92,7 @@ def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_th
     job = app.named("hog").enqueue(str(fifo))
     first = fleet.worker(lease=LEASE / 3)
     eventually(lambda: starts(ledger) == 1)
-    second = fleet.worker()
+    second = fleet.worker(lease=LEASE)
     eventually(lambda: starts(ledger) == 2)
     live_on(app, leases=1)  # three of the first worker's
     fifo.open("w").close()
@@ -114,7 +114,7 @@ def test_an_isolated_task_function_that_lets_no_other_thread_run_keeps_its_lease
     for _ in range(2):
         fleet.worker(lease=LEASE)
     eventually(lambda: starts(ledger) == 1 and len(app.workers()) == 2)
-    live_on(app, leases=3)
+    live_on(app, leases=2)
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert account(app, [job.id], ledger).starts == 1

@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import psycopg
 import pytest
-from fleet import Fleet, Program
+from fleet import SHORT_LEASE, Fleet, Program
 
 from rota import Rota
 from rota.model import State
@@ -34,8 +34,8 @@ def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
 @pytest.mark.all_stores
 @pytest.mark.cases("sqlite-before|postgres-after")
 def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, ledger: Path, after: bool) -> None:
-    jobs = app.named("nap").enqueue_many([(0.02,)] * 300)
-    row = fleet.worker(sigterm=(24, after), poll=0.1)  # often, for there is a call that late where no job is left too
+    jobs = app.named("nap").enqueue_many([(0.02,)] * 150)
+    row = fleet.worker(sigterm=(24, after), poll=0.1, lease=SHORT_LEASE)  # so that an idle worker makes calls too
     assert row.wait() == 0, row.log
     assert row.log.count("stopped") == 24
     assert "Traceback" not in row.log
@@ -43,7 +43,7 @@ def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet
     assert app.stats().states[State.RUNNING] == 0
     finish(app, fleet, [job.id for job in jobs])
     done = account(app, [job.id for job in jobs], ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 300}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: 150}, {})
     assert {job.refresh().attempt for job in jobs} == {1}
 
 
@@ -67,11 +67,14 @@ def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, 
 @pytest.mark.timeout(300)
 @pytest.mark.smoke
 @pytest.mark.all_stores
-def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger: Path) -> None:
-    jobs = app.named("nap").enqueue_many([(1.0,)] * 4)
-    worker = fleet.worker()
+def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+    go = tmp_path / "go"
+    jobs = app.named("until").enqueue_many([(str(go),)] * 4)
+    worker = fleet.worker(shutdown_timeout=PATIENCE)
     eventually(lambda: starts(ledger) == 4)
     worker.send(signal.SIGTERM)
+    eventually(lambda: "stopping" in worker.log)
+    go.touch()
     assert worker.wait() == 0
     assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
 

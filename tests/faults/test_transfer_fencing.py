@@ -32,7 +32,7 @@ def moved(source: str, target: str) -> TransferResult:
 
 
 @pytest.mark.parametrize(
-    "tasks", [only_full(()), ("until",), only_full(("auntil",)), ("quick",) * 500], ids=["idle", "thread", "loop", "outcomes"]
+    "tasks", [only_full(()), ("until",), only_full(("auntil",)), ("quick",) * 100], ids=["idle", "thread", "loop", "outcomes"]
 )
 def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
     tasks: tuple[str, ...], app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path

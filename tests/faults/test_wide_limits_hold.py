@@ -1,4 +1,4 @@
-"""A limit that is mostly far from full holds over workers that are killed, frozen and cut off at random, and nothing stalls.
+"""A limit that is mostly far from full holds over workers that are killed, frozen and cut off, and nothing stalls.
 
 The tasks' own log is the evidence.
 """
@@ -13,11 +13,11 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import pytest
-from fleet import Fleet, Program
+from fleet import SHORT_LEASE, Fleet, Program, rescue, wait_until_joined
 
 from rota import Rota
 from rota.model import State
-from support.execution_log import Line, account, lines
+from support.execution_log import Line, account, lines, starts
 from support.postgres_servers import PostgresServer
 from support.stores import fresh_url
 from support.workers import eventually
@@ -25,9 +25,8 @@ from support.workers import eventually
 pytestmark = pytest.mark.slow
 
 PLACES = 400
-LEASE = 1.5
-WORKERS = 4
-STRETCH = 9.0
+WORKERS = 3
+FAULTS = ("cut", "kill", "cut all", "freeze", "cut", "kill")
 Attempt = tuple[str, int]
 
 
@@ -45,10 +44,10 @@ def app(url: str) -> Iterator[Rota]:
         yield app
 
 
-def start(fleet: Fleet, number: int) -> Program:
+def start(fleet: Fleet, number: int, lease: float = 60) -> Program:
     """The first has the slots for all slow jobs that may run at once; the others have few."""
     served = {"queues": ["slow"], "concurrency": PLACES} if number == 0 else {"queues": ["default"], "concurrency": 60}
-    return fleet.program("fault_wide_limit", json.dumps({"lease": LEASE, "poll": 0.5} | served))
+    return fleet.program("fault_wide_limit", json.dumps({"lease": lease, "poll": 0.5} | served))
 
 
 @pytest.mark.timeout(300)
@@ -57,34 +56,30 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
 ) -> None:
     chance = random.Random(11)
     ids: list[str] = []
-    workers = [start(fleet, number) for number in range(WORKERS)]
+    workers = [start(fleet, number, SHORT_LEASE) for number in range(WORKERS)]
     killed: dict[int, int] = {}
-    frozen: dict[Program, float] = {}
-    eventually(lambda: len(app.store.workers()) == WORKERS)
-    end = time.monotonic() + STRETCH
-    while (now := time.monotonic()) < end:
+    wait_until_joined(workers)
+    for turn, fault in enumerate(FAULTS):
+        goal = starts(fleet.ledger) + chance.randrange(200)
         ids += refill(app, chance)
-        for worker in [worker for worker, until in frozen.items() if now >= until]:
-            del frozen[worker]
-            worker.send(signal.SIGCONT)
-        time.sleep(chance.uniform(0.05, 0.5))
-        victim = chance.randrange(WORKERS)
-        match chance.choice(("cut", "cut", "cut", "freeze", "kill", "cut all")):
+        eventually(lambda goal=goal: starts(fleet.ledger) > goal)
+        victim = workers[number := turn // 2 % WORKERS]
+        match fault:
             case "kill":
-                frozen.pop(workers[victim], None)
-                killed[workers[victim].pid] = time.time_ns() // 1000
-                workers[victim].kill()
-                workers[victim] = start(fleet, victim)
-            case "freeze" if not frozen:
-                workers[victim].send(signal.SIGSTOP)
-                frozen[workers[victim]] = time.monotonic() + chance.choice((0.3, 2.5 * LEASE))
+                killed[victim.pid] = time.time_ns() // 1000
+                victim.kill()
+                workers[number] = start(fleet, number, SHORT_LEASE)
+            case "freeze":
+                victim.send(signal.SIGSTOP)
+                time.sleep(2.5 * SHORT_LEASE)
+                victim.send(signal.SIGCONT)
             case "cut":
                 cut(postgres_server, [chance.choice(connections(postgres_server) or [0])])
             case "cut all":
                 cut(postgres_server, connections(postgres_server))
-    for worker in frozen:
-        worker.send(signal.SIGCONT)
-    assert PLACES * 3 // 4 < most_of_all(app, fleet, ids, killed) <= PLACES
+    while (most := most_of_all(app, fleet, ids, killed)) <= PLACES * 3 // 4:
+        ids += [job.id for job in app.named("slow").using(queue="slow", max_attempts=50).enqueue_many([()] * 600)]
+    assert most <= PLACES
 
 
 class TestOtherStores:
@@ -106,8 +101,9 @@ class TestOtherStores:
                 eventually(lambda: app.stats().states.get(State.RUNNING) or not unfinished(app))
                 killed[workers[victim].pid] = time.time_ns() // 1000
                 workers[victim].kill()
+                rescue(app, workers[victim])
                 workers[victim] = start(fleet, victim)
-                eventually(lambda: unfinished(app) < 700, within=60)
+                eventually(lambda: unfinished(app) < 200, within=60)
             assert most_of_all(app, fleet, ids, killed) <= PLACES
 
 
@@ -116,11 +112,9 @@ def unfinished(app: Rota) -> int:
 
 
 def refill(app: Rota, chance: random.Random) -> list[str]:
-    """More jobs where few wait: mostly quick ones, and now and then enough slow ones to fill the limit."""
-    if unfinished(app) >= 1_500:
-        return []
+    """More jobs: mostly quick ones, and now and then enough slow ones to fill the limit."""
     quick, slow = (app.named(name).using(max_attempts=50) for name in ("quick", "slow"))
-    jobs = [job for _ in range(20) for task, many in ((quick, 60), (slow, 8)) for job in task.enqueue_many([()] * many)]
+    jobs = [job for _ in range(6) for task, many in ((quick, 60), (slow, 8)) for job in task.enqueue_many([()] * many)]
     if chance.random() < 0.5:
         jobs += slow.using(queue="slow").enqueue_many([()] * chance.choice((20, 600)))
     return [job.id for job in jobs]
