@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import count
+from threading import Thread
 
 import pytest
 
@@ -10,6 +11,7 @@ from cli.conftest import Call, run
 from rota import Rota
 from rota.cli.commands import check
 from support.fault_proxy import FaultProxy
+from support.patience import PATIENCE
 from support.redis_cluster import clustered
 from support.stores import fresh_url, only_full
 
@@ -81,6 +83,10 @@ def test_a_store_can_be_an_app(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [only_full("postgres"), "redis"])
 def test_a_hung_store_fails_the_check(kind, request, tmp_path, monkeypatch):
+    def join(read, timeout):
+        Thread.join(read, PATIENCE if read.name == "rota-store-near" else timeout)
+
+    monkeypatch.setattr("rota.app.named_stores._Read.join", join)  # only the hung store's timer is short
     monkeypatch.setattr(check, "STORE_TIMEOUT", 0.5)
     with fresh_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy:
         proxy.silence()

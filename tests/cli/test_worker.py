@@ -241,7 +241,9 @@ def hang() -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems spawn")
-@pytest.mark.parametrize("start", ["", "__import__('threading').Timer(3, int).start()"])
+@pytest.mark.parametrize(
+    "start", ["", "__import__('threading').Thread(target=__import__('time').sleep, args=[600], daemon=True).start()"]
+)
 def test_fork_shares_the_imported_app_unless_that_has_started_a_thread(tmp_path: Path, start: str) -> None:
     url = f"sqlite:///{tmp_path}/jobs.db"
     (tmp_path / "forked.py").write_text(FORKED.replace("Rota()", f"Rota({url!r})") + start)

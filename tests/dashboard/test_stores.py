@@ -111,6 +111,7 @@ def test_a_hung_store_is_unavailable_and_collects_no_requests(kind, memory, requ
         assert "far Unavailable" in text(client.get("/"))
         assert client.get("/stores/far/queues").status_code == 503
         monkeypatch.setattr(stores, "STORE_TIMEOUT", 600)
+        eventually(lambda: "near Healthy" in text(client.get("/")))  # it may have missed the short timeout too
         for _ in range(5):
             assert "near Healthy" in text(client.get("/"))
             assert [client.get(f"/stores/{name}/queues").status_code for name in ("near", "far")] == [200, 503]

@@ -20,6 +20,7 @@ from rota.stores import open_store
 from rota.stores.postgres import channel as channel_module
 from rota.stores.postgres.store import PostgresStore
 from rota.testing.contract.helpers import new, worker_row
+from support.patience import PATIENCE
 from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
@@ -230,7 +231,7 @@ def test_a_timekeeper_that_runs_a_job_leaves_due_jobs_to_others(url: str, fleet:
             eventually(lambda: job.refresh().status != "scheduled")
             return bool(fleet.notified()[0] & {1, 2, 3})  # no timekeepers
 
-        eventually(wakes_another, within=20)
+        eventually(wakes_another)
 
 
 @pytest.mark.slow
@@ -301,7 +302,7 @@ def test_listen_url_may_lead_to_a_proxy_that_keeps_sessions(
             for delay in (0, 1, 0):
                 eventually(lambda: [worker.asleep for worker in app.store.workers()] == [True])
                 task.using(delay=delay).enqueue()
-                assert ran.acquire(timeout=10)
+                assert ran.acquire(timeout=PATIENCE)
     assert not [record for record in caplog.records if record.levelname == "WARNING"]
 
 

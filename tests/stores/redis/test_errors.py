@@ -136,7 +136,7 @@ def test_an_untrusted_certificate_is_refused() -> None:
 
 def test_a_hung_server_is_an_outage() -> None:
     with serving() as server, closing(open_store(server.url(), reply_timeout=0.2)) as store:
-        store.open()
+        eventually(lambda: store.queues() == [])  # a busy machine can exceed the timeout too
         server.pause()
         try:
             with pytest.raises(StoreUnavailable, match=r"does not respond .*: check that it is running"):

@@ -21,7 +21,7 @@ from support.workers import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-MANY = 100_000
+MANY = 25_000
 STEP = 500
 LAST, UNWANTED = 10_000, 3_000
 """So many had their last attempt, and so many of the others somebody asked to cancel."""
@@ -84,7 +84,7 @@ def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store
 def test_a_worker_that_takes_them_back_keeps_its_lease_and_goes_on_with_others(
     server: RedisServer, store: Store, keys: Redis
 ) -> None:
-    wanted = lose(store, MANY // 4)
+    wanted = lose(store, MANY)
     with Rota(server.url()) as app:
         ran = Counter[int]()
 

@@ -26,6 +26,7 @@ from rota.model import (
 )
 from rota.stores import open_store
 from rota.stores.base import Store
+from rota.stores.redis.connection import Connection
 from rota.testing.contract.channel_helpers import SOON, next_result, notified, open_channel
 from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, claim, finish, ids, join, new, put, queued, row, running, state
 from support.redis_servers import RedisServer
@@ -256,9 +257,20 @@ def test_no_more_connections_are_open_than_allowed(server: RedisServer, keys: Re
         assert 1 <= len(server.clients()) - before <= 2
 
 
-def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(server: RedisServer, keys: Redis) -> None:
-    with closing(open_store(server.url(), reply_timeout=0.1)) as store:
-        assert len(store.insert(new() for _ in range(40_000))) == 40_000
+def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    request, hurried = Connection.request, []
+
+    def hurry_the_commit(connection: Connection, payload: bytes, extra_timeout: float = 0.0) -> object:
+        if payload.endswith(b"\r\nEXEC\r\n"):
+            hurried.append(payload)
+            connection.deadline.timeout = 0.001
+            connection._set_timeout(0.001)
+        return request(connection, payload, extra_timeout)
+
+    monkeypatch.setattr(Connection, "request", hurry_the_commit)
+    monkeypatch.setattr("rota.stores.redis.insert.SECONDS_PER_JOB", 0.01)
+    assert len(store.insert(new() for _ in range(5_000))) == 5_000
+    assert hurried
 
 
 def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: Redis) -> None:

@@ -165,7 +165,8 @@ class Bodies:
 
 def run_and_retry(app: Rota, done: Bodies) -> None:
     many = done.count.enqueue_many([(f"{number}",) for number in range(1_200)])
-    keyed = [done.count.using(key="k", delay=0.2, priority=9).enqueue("keyed") for _ in range(3)]
+    keyed = [done.count.using(key="k", delay=3_600, priority=9).enqueue("keyed") for _ in range(3)]
+    keyed[0].edit(delay=0.2)
     stumbled, failed = done.stumble.enqueue(), done.fail.enqueue()
     eventually(lambda: app.stats().states[State.SUCCEEDED] == 1_202 and failed.refresh().status is State.FAILED)
     assert len({job.id for job in keyed}) == 1

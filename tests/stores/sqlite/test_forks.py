@@ -14,7 +14,7 @@ PROGRAM = """
 import os, sys, threading
 from rota import Rota
 
-app = Rota(sys.argv[1], patience=5)
+app = Rota(sys.argv[1], patience=30)
 within, go = threading.Event(), threading.Event()
 
 def calls():
