@@ -19,7 +19,7 @@ import psycopg
 
 from support.debian import Program
 from support.fetch_guard import require_slow
-from support.postgres_servers import SYSTEM_USER, let_in
+from support.system_user import USER, give, reachable
 from support.workers import eventually
 
 PORT = 6432
@@ -45,12 +45,10 @@ class Bouncer:
     """
 
     def __init__(self, server: Path, **settings: str | int) -> None:
-        self._user = SYSTEM_USER if os.geteuid() == 0 else None  # it refuses to run as root
         self._folder = Path(tempfile.mkdtemp(prefix="rota-pgb-"))
         self.hosts(server, **settings)
         (self._folder / "users").write_text('"postgres" ""\n')
-        if self._user is not None:
-            let_in(self._user, self._folder)
+        give(self._folder)
         self._guard: subprocess.Popen[bytes] | None = None
 
     def hosts(self, server: Path, **settings: str | int) -> None:
@@ -80,7 +78,7 @@ class Bouncer:
         silent = subprocess.DEVNULL
         self._guard = subprocess.Popen(
             ["sh", "-c", script, "sh", *program(), "--quiet", str(self._folder / "ini")],
-            user=self._user,
+            user=USER,
             cwd="/",
             stdin=subprocess.PIPE,
             stdout=silent,
@@ -133,6 +131,6 @@ def program() -> Sequence[str]:
     for path in (shutil.which("pgbouncer"), "/usr/sbin/pgbouncer"):
         if path and Path(path).exists():
             return [path]
-    root = PROGRAM.root()
+    root = reachable(PROGRAM.root())
     [linker] = root.glob("usr/lib/*/ld-linux-*")
     return [str(linker), "--inhibit-cache", "--library-path", str(linker.parent), str(root / "usr/sbin/pgbouncer")]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import platform
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,15 +34,18 @@ class Installation:
         return {} if self.libraries is None else {"LD_LIBRARY_PATH": str(self.libraries)}
 
 
-def stock_installation() -> Installation:
-    """Return a PostgreSQL with JIT. Raises `RuntimeError` if there is none and it cannot be downloaded."""
+def stock_installation(relocate: Callable[[Path], Path] = Path) -> Installation:
+    """Return a PostgreSQL with JIT. Raises `RuntimeError` if there is none and it cannot be downloaded.
+
+    `relocate` may replace the folder of a download with a copy.
+    """
     require_slow("PostgreSQL with JIT")
     installed = _newest_with_jit(Path("/"))
-    return downloaded() if installed is None else Installation(installed)
+    return _downloaded(relocate) if installed is None else Installation(installed)
 
 
-def downloaded(folder: Path = FOLDER, present: Path = Path("/var/lib/dpkg/status")) -> Installation:
-    """Return the PostgreSQL of this Debian release, with the dependencies that `present` does not list as installed."""
+def _downloaded(relocate: Callable[[Path], Path]) -> Installation:
+    """Return the PostgreSQL of this Debian release, with the dependencies that are not installed."""
     try:
         system = platform.freedesktop_os_release()
     except OSError:
@@ -51,13 +54,14 @@ def downloaded(folder: Path = FOLDER, present: Path = Path("/var/lib/dpkg/status
         raise RuntimeError(f"a PostgreSQL with JIT is needed, and this is no Debian release to download it for: {REMEDY}")
     root = Program(
         name="PostgreSQL with JIT",
-        folder=folder,
+        folder=FOLDER,
         release=system["VERSION_CODENAME"],
         suites=("{}", "{}-security"),
-        present=present,
+        present=Path("/var/lib/dpkg/status"),
         wanted=("install", "--download-only", "--no-install-recommends", "--yes", "postgresql"),
         remedy=REMEDY,
     ).root()
+    root = relocate(root)
     programs = _newest_with_jit(root)
     if programs is None:
         raise RuntimeError(f"the packages in {root} contain no PostgreSQL with JIT: {REMEDY}")
