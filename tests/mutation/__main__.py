@@ -19,6 +19,7 @@ from hypothesis import Phase, settings
 
 from mutation.mutants import Mutant, mutants_of
 from mutation.runner import Runner
+from support import warm
 
 ROOT = Path(__file__).parents[2]
 WORKER_TESTS = ("simulation", "worker", "execution", "tasks")
@@ -97,6 +98,7 @@ def _run(scratch: Path, options: Namespace) -> int:
     tests = [f"tests/{test}" for test in options.tests or dict.fromkeys(nearby)]
     sys.path[:0] = [str(scratch / "src"), str(scratch / "tests")]
     os.environ["PYTHONPATH"] = str(scratch / "src")
+    warm.is_enabled = False
     settings.register_profile("mutation", phases=[Phase.explicit, Phase.generate], database=None, derandomize=True)
     settings.load_profile("mutation")
     log = scratch / "pytest.log"

@@ -84,3 +84,15 @@ def fresh_database(kind: str, request: pytest.FixtureRequest, folder: Path) -> I
     server: PostgresServer = request.getfixturevalue("postgres_server")
     with server.database() as url:
         yield url
+
+
+@contextmanager
+def ready_database(kind: str, request: pytest.FixtureRequest, folder: Path) -> Iterator[str]:
+    """The same, with the store's tables."""
+    if kind != "postgres":
+        with ready_url(kind, request, folder) as url:
+            yield url
+        return
+    server: PostgresServer = request.getfixturevalue("postgres_server")
+    with server.database(tables=True) as url:
+        yield url

@@ -29,7 +29,10 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Spare the quick tier the import of files whose first marker is `slow`, and of folders of those. It lacks packages."""
     if config.getoption("markexpr") != "not slow":
         return None
-    files = [collection_path] if collection_path.match("test_*.py") else list(collection_path.rglob("test_*.py"))
+    if collection_path.is_dir():
+        files = [] if collection_path.name == "__pycache__" else list(collection_path.rglob("test_*.py"))
+    else:
+        files = [collection_path] if collection_path.match("test_*.py") else []
     return (bool(files) and all(_SLOW_MODULE.search(file.read_text("utf-8")) for file in files)) or None
 
 
