@@ -11,7 +11,7 @@ import pytest
 import rota
 from rota import Rota
 from rota._utils.clock import SECOND, monotonic
-from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, Attempt, Phase
+from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, TIMED_OUT, Attempt, Phase
 from rota.execution.outcomes import not_started
 from rota.execution.rates import Reservation
 from rota.model import Claimed
@@ -45,6 +45,7 @@ def test_a_recorded_start_outlasts_a_call_that_did_not_happen(attempt: Attempt) 
         (CANCELLED, Stopped()),
         (LOST, Interrupted("the lease was lost", False)),
         (SHUTDOWN, Interrupted("the worker was shut down", False)),
+        (TIMED_OUT, Interrupted("its timeout passed before it started", False)),
     ],
 )
 def test_one_that_never_started_ends_for_the_reason_of_its_stop(attempt: Attempt, stop: str, end: object) -> None:

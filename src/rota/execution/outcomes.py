@@ -61,6 +61,8 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
 
 def not_started(attempt: Attempt) -> End:
     """Return the end of an attempt that was asked to stop before its task function started."""
+    if attempt.stop == TIMED_OUT:
+        return Interrupted("its timeout passed before it started", False)
     return _stopped(attempt.stop or SHUTDOWN, started=False)
 
 
