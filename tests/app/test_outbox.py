@@ -136,7 +136,7 @@ def test_a_worker_killed_before_it_hands_a_job_on_loses_none(tmp_path: Path, dat
 
 
 @pytest.mark.parametrize("ended", [False, True], ids=["still waits", "has ended"])
-@pytest.mark.cases("sqlite-still|postgres-has")
+@pytest.mark.full(unless="sqlite-still|postgres-has")
 def test_a_worker_killed_after_it_handed_a_job_on_queues_none_twice(
     tmp_path: Path, database: str, redis_url: str, ended: bool
 ) -> None:

@@ -21,9 +21,8 @@ from rota.cli.demo.verify import run_checks
 from rota.model import JobRow
 from support.patience import PATIENCE
 
-pytestmark = pytest.mark.slow_unless_smoke
 
-
+@pytest.mark.slow
 def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
     env = environment(TMPDIR=str(tmp_path), PYTHONIOENCODING="ascii:strict")
     ended = run("demo", "--seconds", "2", cwd=tmp_path, env=env)
@@ -37,6 +36,7 @@ def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_what_to_do_next_begins_with_a_command_that_is_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(sys, "argv", [".venv/bin/rota", "demo"])
@@ -47,6 +47,7 @@ def test_what_to_do_next_begins_with_a_command_that_is_there(tmp_path: Path, mon
     assert [step.split()[0] for step in next_steps(None)] == ["rota"] * 4
 
 
+@pytest.mark.slow
 def test_the_demo_keeps_a_store_that_was_named(tmp_path: Path) -> None:
     with Rota(f"sqlite:///{tmp_path / 'demo.db'}") as app:  # what an interrupted run left does not count
         app.named("demo.send_mail").using(queue="demo-mail").enqueue_many([(1,)] * 20)
@@ -57,6 +58,7 @@ def test_the_demo_keeps_a_store_that_was_named(tmp_path: Path) -> None:
     assert "demo.crash" in failed
 
 
+@pytest.mark.slow
 def test_an_interrupted_demo_ends_its_workers_without_a_traceback(tmp_path: Path) -> None:
     process = subprocess.Popen(
         command("demo"), cwd=tmp_path, env=environment(TMPDIR=str(tmp_path)), stdout=subprocess.PIPE, stderr=subprocess.PIPE
@@ -77,6 +79,7 @@ def test_an_interrupted_demo_ends_its_workers_without_a_traceback(tmp_path: Path
 
 
 @pytest.mark.parametrize(("columns", "encoding"), [(110, "utf-8"), (60, "ascii:strict")])
+@pytest.mark.slow
 def test_the_demo_on_a_terminal_draws_what_happens(tmp_path: Path, columns: int, encoding: str) -> None:
     env = environment(TMPDIR=str(tmp_path), TERM="xterm-256color", PYTHONIOENCODING=encoding)
     told = on_terminal("demo", "--seconds", "1", cwd=tmp_path, env=env, columns=columns)
@@ -84,6 +87,7 @@ def test_the_demo_on_a_terminal_draws_what_happens(tmp_path: Path, columns: int,
         assert part in told
 
 
+@pytest.mark.slow
 def test_no_password_is_shown(tmp_path: Path) -> None:
     url = "postgresql://shop:secret@127.0.0.1:1/none"
     for args in (("demo",), ("stats",), ("jobs", "retry", "--status", "failed"), ("migrate",), ("worker", "--help")):
@@ -92,7 +96,6 @@ def test_no_password_is_shown(tmp_path: Path) -> None:
         assert "Traceback" not in ended.stderr
 
 
-@pytest.mark.smoke
 def test_memory_is_refused(tmp_path: Path) -> None:
     assert run("demo", "--url", "memory://", cwd=tmp_path).returncode == 2
 
@@ -122,34 +125,41 @@ def wrong(kept: Expectations, rows: list[JobRow], effects: list[Effect], lost: s
     return sum(1 for each in run_checks(kept, rows, effects, {lost}) if not each.passed)
 
 
+@pytest.mark.slow
 def test_sums_that_add_up_hold() -> None:
     assert wrong(*books()) == 0
 
 
+@pytest.mark.slow
 def test_a_crashing_job_that_failed_for_another_reason_is_noticed() -> None:
     assert wrong(*books(), lost="another") == 1
 
 
+@pytest.mark.slow
 def test_a_job_that_vanished_is_noticed() -> None:
     kept, rows, effects = books()
     assert wrong(kept, rows[1:], effects) > 0
 
 
+@pytest.mark.slow
 def test_work_done_twice_is_noticed() -> None:
     kept, rows, effects = books()
     assert wrong(kept, rows, [*effects, did("mail", 6)]) > 0
 
 
+@pytest.mark.slow
 def test_work_of_a_failed_job_is_noticed() -> None:
     kept, rows, effects = books()
     assert wrong(kept, rows, [*effects, did("crash", 6)]) > 0
 
 
+@pytest.mark.slow
 def test_a_task_function_after_the_end_is_noticed() -> None:
     kept, rows, effects = books()
     assert wrong(kept, rows, [*effects, began("mail", time.time_ns())]) > 0
 
 
+@pytest.mark.slow
 def test_a_call_that_is_not_accounted_for_is_noticed() -> None:
     kept, rows, effects = books()
     kept.calls += 1

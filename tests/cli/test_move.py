@@ -168,7 +168,7 @@ def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_p
 
 
 @pytest.mark.parametrize("line", ["moved: 1", only_full("moved: 12"), "checked: 12"])
-@pytest.mark.cases("postgres-moved|-redis-checked")
+@pytest.mark.full(unless="postgres-moved|-redis-checked")
 def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)

@@ -102,7 +102,7 @@ def test_a_bad_value_size_or_limit_key_enqueues_nothing(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-@pytest.mark.quick_cases("-9")
+@pytest.mark.slow(unless="-9")
 def test_resuming_neither_doubles_nor_skips(url: str, tmp_path: Path, number: int) -> None:
     (tmp_path / "stopping.py").write_text(STOPPING)
     (tmp_path / "rows.csv").write_text(numbers(1_500))

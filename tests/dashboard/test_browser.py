@@ -64,7 +64,7 @@ def usable(page: Page) -> None:
 
 
 @pytest.mark.parametrize("screen", SCREENS)
-@pytest.mark.cases("phone")
+@pytest.mark.full(unless="phone")
 def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -> None:
     page = visits.page(viewport=SCREENS[screen])
     with served(memory, refresh=3_600) as url:
@@ -75,7 +75,7 @@ def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("screen", SCREENS)
-@pytest.mark.cases("desktop")
+@pytest.mark.full(unless="desktop")
 def test_full_pages_are_accessible(visits: Visits, shop: Shop, screen: str) -> None:
     write_sample_history(shop.app)
     shop.app.pause("reports", by="ada")
@@ -304,7 +304,7 @@ def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, me
 
 
 @pytest.mark.parametrize("screen", SCREENS)
-@pytest.mark.cases("phone")
+@pytest.mark.full(unless="phone")
 def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits, memory: Rota, screen: str) -> None:
     orders, page = Orders(memory), visits.page(viewport=SCREENS[screen])
     orders.broken, job = True, orders.order.enqueue()

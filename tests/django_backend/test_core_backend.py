@@ -88,7 +88,7 @@ def test_worker_takes_the_slots_of_its_own_queues_from_the_settings(tmp_path: Pa
 
 
 @pytest.mark.slow
-@pytest.mark.cases("postgres")
+@pytest.mark.full(unless="postgres")
 def test_worker_runs_every_kind_of_task(shared_url: str, tmp_path: Path) -> None:
     options = {
         "imports": ["shop.unlisted"],

@@ -14,9 +14,6 @@ import pytest
 from django_backend.user_project import PROJECT, backend, python, sqlite
 from rota import Rota
 
-pytestmark = pytest.mark.slow_unless_smoke
-
-slow = pytest.mark.slow
 TEST = ("-m", "django", "test", "--noinput")
 SPAWN = """
 import multiprocessing, sys
@@ -67,49 +64,57 @@ def _watching(project: Project) -> Iterator[Project]:
         real.delete(job.id)
 
 
-def _kinds(*quick: str, others: tuple[str, ...]) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("project", [*quick, *(pytest.param(kind, marks=slow) for kind in others)], indirect=True)
+def _kinds(*kinds: str) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("project", kinds, indirect=True)
 
 
-@_kinds("sqlite-memory", "postgres", others=("sqlite-file", "redis-url", "redis-app"))
+@_kinds("sqlite-memory", "postgres", "sqlite-file", "redis-url", "redis-app")
+@pytest.mark.slow
 def test_manage_py_test(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases")
 
 
-@_kinds(others=("sqlite-memory", "sqlite-file", "postgres"))
+@_kinds("sqlite-memory", "sqlite-file", "postgres")
+@pytest.mark.slow
 def test_parallel(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
 
 
-@_kinds("sqlite-memory", others=())
-@pytest.mark.parametrize("options", [pytest.param([], marks=pytest.mark.smoke), ["--parallel=2"]], ids=["serial", "parallel"])
+@_kinds("sqlite-memory")
+@pytest.mark.parametrize("options", [[], ["--parallel=2"]], ids=["serial", "parallel"])
+@pytest.mark.slow(unless="serial")
 def test_no_job_is_left_for_the_next_test(project: Project, options: list[str]) -> None:
     assert "Ran 9 tests" in project.run(*TEST, "bakery.leak_cases", *options)
 
 
-@_kinds("postgres", others=())
+@_kinds("postgres")
+@pytest.mark.slow
 def test_every_way_to_run_jobs_in_a_test_case(project: Project) -> None:
     assert "Ran 8 tests" in project.run(*TEST, "bakery.running_cases")
 
 
-@_kinds(others=("sqlite-file",))
+@_kinds("sqlite-file")
+@pytest.mark.slow
 def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> None:
     for options in (["--keepdb"], ["--keepdb", "--reverse"], []):
         assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", *options)
 
 
-@_kinds(others=("redis-url",))
+@_kinds("redis-url")
+@pytest.mark.slow
 def test_parallel_with_spawned_processes(project: Project) -> None:
     assert "Ran 16 tests" in project.run("-c", SPAWN, *TEST[2:], "bakery.django_cases", "--parallel=2")
 
 
-@_kinds(others=("sqlite-file",))
+@_kinds("sqlite-file")
+@pytest.mark.slow
 def test_database_store_refuses_the_real_database(project: Project) -> None:
     assert "Ran 1 test" in project.run(*TEST, "bakery.django_cases.OnlyClassOfItsRun.check_the_real_store_is_not_emptied")
 
 
 @pytest.mark.skipif(find_spec("pytest_django") is None, reason="runs in the environments of acceptance/test_versions.py")
-@_kinds(others=("sqlite-memory", "postgres", "redis-app"))
+@_kinds("sqlite-memory", "postgres", "redis-app")
+@pytest.mark.slow
 def test_pytest_django(project: Project) -> None:
     (project.folder / "pytest.ini").write_text("[pytest]\n")
     cases = str(PROJECT / "bakery/pytest_cases.py")
@@ -147,6 +152,7 @@ with pytest.raises(ConfigError, match="outside a test run"):
 """
 
 
+@pytest.mark.slow
 def test_the_immediate_and_dummy_backends_accept_rotas_options(tmp_path: Path) -> None:
     tasks = backend("ImmediateBackend") | {"dummy": {"BACKEND": "rota.django.DummyBackend"}}
     assert python(tmp_path, "-c", LOCAL_BACKENDS, DATABASES={"default": sqlite(tmp_path)}, TASKS=tasks) == "4\nREADY [[3]]\n"

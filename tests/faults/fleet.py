@@ -153,9 +153,10 @@ def rescue(app: Rota, dead: Program) -> None:
     eventually(is_gone)  # the server may still be running the worker's last request
 
 
-def ended(workers: Sequence[Program]) -> bool:
+def ended(workers: Sequence[Program], *, have_joined: bool = False) -> bool:
     """Whether each of these stops well when it is told to."""
-    wait_until_joined(workers)
+    if not have_joined:
+        wait_until_joined(workers)
     for worker in workers:
         worker.send(signal.SIGTERM)
     return [worker.wait() for worker in workers] == [0] * len(workers)

@@ -375,7 +375,7 @@ def test_jobs_are_asked_to_stop_while_the_dispatcher_is_blocked(app: Rota, proxy
 
 @pytest.mark.parametrize("moment", ["starting", "working", "second signal"])
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
-@pytest.mark.cases("postgres-working|redis-s")
+@pytest.mark.full(unless="postgres-working|redis-s")
 def test_sigterm_ends_a_worker_on_a_silent_network(app: Rota, fleet: Fleet, proxy: FaultProxy, moment: str) -> None:
     fleet.url = proxy.url
     if moment == "starting":

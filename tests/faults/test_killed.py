@@ -20,7 +20,7 @@ from support.execution_log import account, lines, starts
 from support.patience import PATIENCE
 from support.workers import eventually
 
-pytestmark = [pytest.mark.slow_unless_smoke, pytest.mark.all_stores]
+pytestmark = pytest.mark.all_stores
 
 
 def finished(app: Rota) -> int:
@@ -29,7 +29,8 @@ def finished(app: Rota) -> int:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.cases("postgres|redis")
+@pytest.mark.full(unless="postgres|redis")
+@pytest.mark.slow
 def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     chance = random.Random(2)
     jobs = []
@@ -55,7 +56,8 @@ def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, ledger: Path) -> 
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.cases("sqlite")
+@pytest.mark.full(unless="sqlite")
+@pytest.mark.slow
 def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rota, fleet: Fleet, ledger: Path) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
     harmless = app.named("quick").enqueue()
@@ -71,6 +73,7 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rot
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     """As a container has it that is started anew under the same host name, with its program as process 1."""
     namespace = PID_NAMESPACE if may_unshare() else ()  # without one, only the name is the same
@@ -89,6 +92,7 @@ def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet:
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, ledger: Path) -> None:
     """One looks for lost jobs in a tight loop while two workers take a thousand."""
     jobs = app.named("quick").enqueue_many([()] * 1_000)
@@ -116,6 +120,7 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
     app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
@@ -129,7 +134,6 @@ def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.smoke
 @pytest.mark.all_stores
 def test_jobs_come_back_after_a_lease_however_long_they_may_take(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     """Until then the worker that holds them shows in the check."""
@@ -147,6 +151,7 @@ def test_jobs_come_back_after_a_lease_however_long_they_may_take(app: Rota, flee
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_batch_whose_sender_is_killed_half_way_is_not_there(app: Rota, fleet: Fleet, tmp_path: Path) -> None:
     half = tmp_path / "half"
     sender = fleet.program("fault_bulk", "40000", str(half))

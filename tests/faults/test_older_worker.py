@@ -37,7 +37,7 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.mark.cases("sqlite")
+@pytest.mark.full(unless="sqlite")
 def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log

@@ -19,7 +19,7 @@ from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer
 from support.workers import eventually
 
-pytestmark = [pytest.mark.slow_unless_smoke, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 Server = PostgresServer | RedisServer
 
@@ -35,7 +35,6 @@ def url(server: Server) -> str:
     return server.url()
 
 
-@pytest.mark.smoke
 def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     app: Rota, fleet: Fleet, server: Server, ledger: Path
 ) -> None:
@@ -47,7 +46,8 @@ def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     assert "its outcome is not recorded" not in worker.log
 
 
-@pytest.mark.cases("postgres")
+@pytest.mark.full(unless="postgres")
+@pytest.mark.slow
 def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     busy_job = app.named("until").enqueue(str(go))
@@ -88,6 +88,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 2}, {})
 
 
+@pytest.mark.slow
 def test_a_worker_started_before_its_server_works_once_that_is_there(fleet: Fleet, server: Server, url: str) -> None:
     server.stop()
     worker, other = fleet.worker(), fleet.worker()

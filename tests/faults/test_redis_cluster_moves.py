@@ -102,7 +102,7 @@ def loaded(app: Rota, fleet: Fleet, lease: float = 30) -> Iterator[Load]:
         running.result()
     eventually(lambda: all_final(app, load.accepted))
     assert Counter(job.key for job in app.jobs(status="scheduled", limit=1_000)) == {f"key-{n}": 1 for n in range(KEYS)}
-    assert ended(workers)
+    assert ended(workers, have_joined=True)  # their only seed may be down
     assert "Traceback" not in fleet.logs()
 
 

@@ -123,7 +123,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     "name",
     ["queued:0:default", "queued", "scheduled", "counts", "all", "keys", "workers", "leases", "sleepers", "offers", "running"],
 )
-@pytest.mark.cases("default|leases|running")
+@pytest.mark.full(unless="default|leases|running")
 def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
     app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
@@ -152,7 +152,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
 
 
 @pytest.mark.parametrize("name", ["room:concurrency of pair\0", "rooms", "held", "holding", "looks:concurrency of pair"])
-@pytest.mark.cases("^room:")
+@pytest.mark.full(unless="^room:")
 def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
     app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str
 ) -> None:

@@ -17,7 +17,7 @@ from support.workers import eventually, grown
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.timeout(300)]
 
 
-@pytest.mark.cases("sqlite")
+@pytest.mark.full(unless="sqlite")
 def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) -> None:
     def two_more() -> None:
         grown(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
@@ -40,7 +40,7 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
     assert (schedule.last_at, schedule.missed) == (moments[-1], 0)
 
 
-@pytest.mark.cases("postgres|redis")
+@pytest.mark.full(unless="postgres|redis")
 def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fleet: Fleet) -> None:
     def now() -> int:
         return app.store.vitals().now

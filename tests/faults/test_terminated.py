@@ -19,8 +19,6 @@ from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 
 def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
     """Let another worker run what is left."""
@@ -32,7 +30,8 @@ def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.all_stores
-@pytest.mark.cases("sqlite-before|postgres-after")
+@pytest.mark.full(unless="sqlite-before|postgres-after")
+@pytest.mark.slow
 def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, ledger: Path, after: bool) -> None:
     jobs = app.named("nap").enqueue_many([(0.02,)] * 150)
     row = fleet.worker(sigterm=(24, after), poll=0.1, lease=SHORT_LEASE)  # so that an idle worker makes calls too
@@ -48,6 +47,7 @@ def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     jobs = [app.named(task).using(max_attempts=3).enqueue(str(go)) for task in ("until", "auntil")]
@@ -65,7 +65,6 @@ def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, 
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.smoke
 @pytest.mark.all_stores
 def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
@@ -80,6 +79,7 @@ def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
     job = app.named("until").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=10 * PATIENCE)
@@ -93,6 +93,7 @@ def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path,
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)  # the store has no part in it
+@pytest.mark.slow
 def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
     app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
@@ -105,6 +106,7 @@ def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_signal_to_the_whole_group_does_not_kill_isolated_task_functions(
     app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
 ) -> None:
@@ -122,6 +124,7 @@ def test_a_signal_to_the_whole_group_does_not_kill_isolated_task_functions(
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) -> None:
     job = app.named("quick").using(delay=3600).enqueue()
     worker = fleet.worker()
@@ -132,6 +135,7 @@ def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) ->
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
     postgres_server: PostgresServer, tmp_path: Path, ledger: Path
 ) -> None:

@@ -32,7 +32,7 @@ def start(fleet: Fleet) -> Program:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.cases("postgres")
+@pytest.mark.full(unless="postgres")
 def test_transfers_under_kills_are_each_made_once(app: Rota, url: str, fleet: Fleet) -> None:
     chance = random.Random(7)
     app.store.open()

@@ -107,7 +107,7 @@ def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, o
 
 @SERVED
 @pytest.mark.slow
-@pytest.mark.cases("sqlite|redis")
+@pytest.mark.full(unless="sqlite|redis")
 def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_worker: Start) -> None:
     wait_until_busy(worker := old_worker("busy"))
     upgrade(app)

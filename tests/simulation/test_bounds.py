@@ -75,7 +75,7 @@ def test_another_worker_gets_the_jobs_of_a_full_queue() -> None:
 
 @pytest.mark.parametrize("kind", ["plain", "wide"])
 @pytest.mark.parametrize("queues", [None, {"video": 1, "pdf": 1, "mail": 20}], ids=["all", "weights"])
-@pytest.mark.quick_cases("all-plain")
+@pytest.mark.slow(unless="all-plain")
 def test_queues_with_few_slots_neither_slow_a_backlog_nor_wait_for_it(kind: str, queues: object) -> None:
     def scenario(world: World) -> None:
         mails = fill(world, "mail", 400, 0.04)

@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 _numbers = count(1)
 
 
-MAIN_DRIVERS = pytest.mark.cases(
-    "^(?!.*SQLAlchemy)|SQLAlchemy Session, sqlite3|SQLAlchemy Connection, psycopg|SQLAlchemy AsyncSession, asyncpg"
+MAIN_DRIVERS = pytest.mark.full(
+    unless="^(?!.*SQLAlchemy)|SQLAlchemy Session, sqlite3|SQLAlchemy Connection, psycopg|SQLAlchemy AsyncSession, asyncpg"
 )
 """Leaves the other ways of using SQLAlchemy to `--full`."""
 
 
 def kinds(default: object, *others: object) -> list[object]:
-    """Return the parameters of a store fixture. The others run only for tests marked `all_stores`, or with `--full`."""
-    return [default, *(pytest.param(kind, marks=pytest.mark.other_store) for kind in others)]
+    """Return the parameters of a store fixture. The others are for tests marked `all_stores`; see `tiers.py`."""
+    return [default, *(pytest.param(kind, marks=pytest.mark.full(other_store=True)) for kind in others)]
 
 
 def only_full(*values: object) -> object:

@@ -31,14 +31,17 @@ def test_all(url): ...
 @pytest.mark.all_stores(quick=True, memory=True)
 def test_quick(url): ...
 
+@pytest.mark.slow
+def test_long(url): ...
+
 @pytest.mark.full
 def test_rare(): ...
 
-@pytest.mark.cases("1")
+@pytest.mark.full(unless="1")
 @pytest.mark.parametrize("n", [1, 2])
 def test_some(n): ...
 
-@pytest.mark.quick_cases("1")
+@pytest.mark.slow(unless="1")
 @pytest.mark.parametrize("n", [1, 2])
 def test_two(n): ...
 """
@@ -61,10 +64,11 @@ def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pyte
     ("options", "expected"),
     [
         (["-m", "not slow"], "one[sqlite] all[sqlite] quick[sqlite] quick[memory] quick[redis] some[1] two[1]"),
-        (["-m", "slow"], "all[redis] two[2]"),
-        (["-m", "slow", "--full"], "one[memory] one[redis] all[memory] all[redis] rare some[2] two[2]"),
+        (["-m", "slow"], "all[redis] long[sqlite] two[2]"),
+        (["-m", "full", "--full"], "one[redis] rare some[2]"),
+        (["-k", "long", "--all-stores"], "long[sqlite] long[memory] long[redis]"),
     ],
-    ids=["quick", "slow", "full"],
+    ids=["quick", "slow", "full", "all stores"],
 )
 @pytest.mark.slow
 def test_markers_choose_the_stores_of_each_tier(tmp_path: Path, options: list[str], expected: str) -> None:

@@ -1,7 +1,4 @@
-"""A pytest plugin that sorts tests into three tiers, by their markers. CONTRIBUTING.md explains those.
-
-`make test` runs the quick tier, and `make test-slow` the tests marked `slow`. Tests marked `full` run only with `--full`.
-"""
+"""A pytest plugin that sorts tests into three tiers, by the markers `slow`, `full` and `all_stores`. See CONTRIBUTING.md."""
 
 from __future__ import annotations
 
@@ -17,20 +14,21 @@ from support.redis_versions import NEWEST, VERSIONS
 
 TESTS = Path(__file__).parents[1]
 
-_SLOW_MODULE = re.compile(r"(?m)^pytestmark = (\[\s*)?pytest\.mark\.slow\b")
+_SLOW_MODULE = re.compile(r"(?m)^pytestmark = (\[\s*)?pytest\.mark\.(slow|full)\b(?!\()")
 _FETCHING_FIXTURES = frozenset({"stock_postgres_server", "awkward_postgres_server", "driven"})
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--full", action="store_true", help="run every test on every store, and the tests marked `full`")
+    parser.addoption("--full", action="store_true", help="add the tests marked `full`, and run quick tests on every server")
+    parser.addoption("--all-stores", action="store_true", help="run each test on every store that its fixtures offer")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Spare the quick tier the import of files whose first marker is `slow`, and of folders of those. It lacks packages."""
-    if config.getoption("markexpr") != "not slow":
+    """Spare the quick tier the import of files whose first marker is `slow` or `full`, and of folders of those."""
+    if config.getoption("markexpr") != "not slow" or collection_path.name == "__pycache__":
         return None
     if collection_path.is_dir():
-        files = [] if collection_path.name == "__pycache__" else list(collection_path.rglob("test_*.py"))
+        files = list(collection_path.rglob("test_*.py"))
     else:
         files = [collection_path] if collection_path.match("test_*.py") else []
     return (bool(files) and all(_SLOW_MODULE.search(file.read_text("utf-8")) for file in files)) or None
@@ -38,19 +36,18 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Give each case the plain markers of its tier, for `-m`, and drop the cases that this run leaves out."""
+    wanted = ("quick", "slow", "full") if config.getoption("full") else ("quick", "slow")
+    tiers = {item: _tier(item, config.getoption("all_stores")) for item in items}
+    config.hook.pytest_deselected(items=[item for item in items if tiers[item] not in wanted])
+    items[:] = [item for item in items if tiers[item] in wanted]
+    for node in {node for item in items for node in item.listchain()}:
+        node.own_markers[:] = [marker for marker in node.own_markers if marker.name not in ("slow", "full")]
     for item in items:
-        if (case_marks := getattr(getattr(item, "module", None), "case_marks", None)) is not None:
-            for marker in case_marks(item, _words(item)):
-                item.add_marker(marker)
-        elif _relative(item.path).startswith(("released/", "stores/")):  # the store is their subject
-            item.add_marker(pytest.mark.all_stores(quick=True))
-        if _is_repetition(item) or _is_left_out(item, "cases"):
-            item.add_marker(pytest.mark.full)
-        if _is_slow(item):
+        if tiers[item] != "quick":
             item.add_marker(pytest.mark.slow)
-    if not config.getoption("full"):
-        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("full")])
-        items[:] = [item for item in items if not item.get_closest_marker("full")]
+        if tiers[item] == "full":
+            item.add_marker(pytest.mark.full)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -63,42 +60,33 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
         os.environ.pop(QUICK_TEST, None)
 
 
-def _is_repetition(item: pytest.Item) -> bool:
-    """Return whether the case repeats its test on a store that the test did not ask for."""
-    if not item.get_closest_marker("other_store"):
-        return False
-    if "memory" in _words(item):
-        return not _asks_for(item, "memory")
-    return not item.get_closest_marker("all_stores")
+def _tier(item: pytest.Item, every_store: bool) -> str | None:
+    """Return the first tier that runs a case, or `None` if it only repeats its test on a store that does not matter."""
+    case, fixtures = getattr(item, "callspec", None), getattr(item, "fixturenames", ())
+    words = {value for value in case.params.values() if isinstance(value, str)} if case else set()
+    markers = [*item.iter_markers(), *(each.mark for each in _implied_markers(item, words))]
+    stores = [marker.kwargs for marker in markers if marker.name == "all_stores"]
+    named = {marker.name for marker in markers if _applies(marker, case and case.id)}
+    if _FETCHING_FIXTURES.intersection(fixtures) or words.intersection(VERSIONS) - {NEWEST}:
+        named.add("slow")
+    if any("other_store" in marker.kwargs for marker in markers) and not every_store:
+        if "memory" in words and not any(options.get("memory") for options in stores):
+            return None
+        if not stores:
+            return None if named & {"slow", "full"} else "full"
+    if words & {"postgres", "redis"} and "request" in fixtures and not any(options.get("quick") for options in stores):
+        named.add("slow")
+    return next((tier for tier in ("full", "slow") if tier in named), "quick")
 
 
-def _is_left_out(item: pytest.Item, marker: str) -> bool:
-    cases = item.get_closest_marker(marker)
-    return cases is not None and hasattr(item, "callspec") and not re.search(cases.args[0], item.callspec.id)
+def _applies(marker: pytest.Mark, case: str | None) -> bool:
+    if "unless" in marker.kwargs:
+        return case is not None and not re.search(marker.kwargs["unless"], case)
+    return "other_store" not in marker.kwargs
 
 
-def _is_slow(item: pytest.Item) -> bool:
-    words, fixtures = _words(item), getattr(item, "fixturenames", ())
-    on_server = words & {"postgres", "redis"} and "request" in fixtures
-    return bool(
-        item.get_closest_marker("full")
-        or _is_left_out(item, "quick_cases")
-        or (item.get_closest_marker("slow_unless_smoke") and not item.get_closest_marker("smoke"))
-        or (on_server and not _asks_for(item, "quick"))
-        or any(word in VERSIONS and word != NEWEST for word in words)
-        or _FETCHING_FIXTURES.intersection(fixtures)
-    )
-
-
-def _asks_for(item: pytest.Item, option: str) -> bool:
-    return any(marker.kwargs.get(option) for marker in item.iter_markers("all_stores"))
-
-
-def _words(item: pytest.Item) -> set[str]:
-    """Return the strings among the case's parameters, such as kinds of store and versions of Redis."""
-    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    return {value for value in values if isinstance(value, str)}
-
-
-def _relative(path: Path) -> str:
-    return path.as_posix().removeprefix(f"{TESTS.as_posix()}/")
+def _implied_markers(item: pytest.Item, words: set[str]) -> list[pytest.MarkDecorator]:
+    if (case_marks := getattr(getattr(item, "module", None), "case_marks", None)) is not None:
+        return case_marks(item, words)
+    is_about_stores = item.nodeid.startswith(("tests/released/", "tests/stores/"))
+    return [pytest.mark.all_stores(quick=True)] if is_about_stores else []

@@ -205,7 +205,7 @@ def without_loop(coroutine):
 
 
 @pytest.mark.parametrize("examples", [25, pytest.param(120, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
-@pytest.mark.cases("-25|sqlite")
+@pytest.mark.full(unless="-25|sqlite")
 def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
     current = {}
 

@@ -354,7 +354,7 @@ def test_a_move_takes_stored_schedules_and_pauses_along(urls, clock):
     [("1w", 0, [0], 0), ("1w", 1, [-1], 0), ("1w", 120, [], 1), ("10min", 25, [], 3), ("1h", 24 * 60 + 30, [], 0)],
     ids=["now", "just passed", "too late", "several in time", "long ago"],
 )
-@pytest.mark.cases("sqlite|just passed")
+@pytest.mark.full(unless="sqlite|just passed")
 def test_a_first_run_that_has_passed_is_enqueued_or_missed(clocked, how, interval, ago, first, missed):
     poll, runs = recorder(clocked)
     getattr(poll, how)(Every(interval, start=START - timedelta(minutes=ago)))

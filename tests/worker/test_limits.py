@@ -79,7 +79,7 @@ def test_what_a_limit_holds_is_in_nobodys_way(app: Rota) -> None:
         assert {job.wait(PATIENCE).status for job in held} == {State.SUCCEEDED}
 
 
-@pytest.mark.quick_cases("sqlite")
+@pytest.mark.slow(unless="sqlite")
 def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(app: Rota) -> None:
     """Each claim lets in just as many as have ended, and holds nobody anew."""
 
@@ -359,7 +359,7 @@ def test_a_fast_rate_makes_an_idle_worker_look_no_more_often_than_its_poll_minim
     assert looks[11] - looks[8] >= 0.6
 
 
-@pytest.mark.quick_cases("redis")
+@pytest.mark.slow(unless="redis")
 def test_quick_jobs_that_are_prefetched_and_slow_ones_together_keep_to_a_wide_limit(app: Rota) -> None:
     crowd = Crowd()
 

@@ -355,7 +355,7 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
 
 
 @pytest.mark.parametrize("task", ["pay", "pay_and_fail", "pay_and_leave", "pay_and_hang"])
-@pytest.mark.quick_cases("pay$|fail")
+@pytest.mark.slow(unless="pay$|fail")
 def test_a_task_function_in_a_process_of_its_own_finishes_its_job(
     store_url: str, task: str, start_timeout: StartTimeout
 ) -> None:

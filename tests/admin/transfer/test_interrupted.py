@@ -44,7 +44,7 @@ def test_what_is_there_is_not_written_again(urls: tuple[str, str], small_pages: 
 
 @pytest.mark.slow
 @pytest.mark.timeout(300)
-@pytest.mark.cases("redis-sqlite")
+@pytest.mark.full(unless="redis-sqlite")
 def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 5)

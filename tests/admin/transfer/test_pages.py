@@ -11,8 +11,6 @@ from rota import Every, Limit, Rota
 from rota.admin.transfer import Stage, move
 from support.transfers import opened
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 KEYS = list("abcde")
 
 
@@ -54,17 +52,16 @@ def move_and_compare(source: str, target: str) -> None:
     assert paged(target) == before
 
 
-@pytest.mark.smoke
 def test_every_page_arrives(files: tuple[str, str]) -> None:
     move_and_compare(*files)
 
 
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_every_page_arrives_in_another_kind_of_store(urls: tuple[str, str]) -> None:
     move_and_compare(*urls)
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("table", "column", "words"),
     [

@@ -144,7 +144,7 @@ print(first, peak() - before)
 """
 
 
-@pytest.mark.cases("postgres-redis")
+@pytest.mark.full(unless="postgres-redis")
 def test_memory_stays_bounded(urls: tuple[str, str]) -> None:
     source, target = urls
     heavy = '{"a":"' + "ü" * 100_000 + '"}'

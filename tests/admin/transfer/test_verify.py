@@ -16,9 +16,8 @@ from rota.testing.contract.schedules import DUE
 from support.stores import fresh_url
 from support.transfers import contents, digest, fill, opened, shop, some
 
-pytestmark = pytest.mark.slow_unless_smoke
 
-
+@pytest.mark.slow
 def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
     source, last = files
     fill(source)
@@ -29,6 +28,7 @@ def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp
     assert contents(source) == contents(last)
 
 
+@pytest.mark.slow
 def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
     source, _ = files
     some(source, 3)
@@ -89,6 +89,7 @@ values ('ffffffff-0000-7000-8000-000000000000', 't', 'q', '{}', 0, 0, 'queued', 
         ("delete from rota_tasks", "the target lacks the task shop.call"),
     ],
 )
+@pytest.mark.slow
 def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: str, files: tuple[str, str]) -> None:
     source, target = files
     some(source)
@@ -107,6 +108,7 @@ def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: st
     assert len(some(source, 1)) == 1
 
 
+@pytest.mark.slow
 def test_many_differences_are_cut_short(files: tuple[str, str]) -> None:
     source, target = files
     some(source)
@@ -115,7 +117,6 @@ def test_many_differences_are_cut_short(files: tuple[str, str]) -> None:
     assert moved.differences[10] == "and more"
 
 
-@pytest.mark.smoke
 def test_a_log_that_differs_in_the_last_job_is_reported(files: tuple[str, str]) -> None:
     source, target = files
     some(source, 3)
@@ -125,6 +126,7 @@ def test_a_log_that_differs_in_the_last_job_is_reported(files: tuple[str, str]) 
     assert difference.endswith("differs in logs")
 
 
+@pytest.mark.slow
 def test_a_lasting_key_that_differs_is_reported(files: tuple[str, str]) -> None:
     source, target = files
     with Rota(source) as app:

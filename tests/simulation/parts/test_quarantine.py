@@ -63,7 +63,7 @@ def survive(worker, then):
 
 
 @pytest.mark.parametrize(("losses", "at_once"), [(1, 32), (2, 16), (3, 2), (4, 1), (7, 1)])
-@pytest.mark.quick_cases("2-16")
+@pytest.mark.slow(unless="2-16")
 def test_fewer_jobs_run_at_once_with_each_loss_and_twice_as_many_when_they_survive(parts, losses, at_once):
     worker = parts(slots=32, max_attempts=3)
     waves = [at_once << wave for wave in range(3) if at_once << wave <= 32]
@@ -87,7 +87,7 @@ def test_a_job_whose_losses_are_no_longer_spared_runs_alone_whatever_has_survive
 
 
 @pytest.mark.parametrize(("first", "idle", "second", "at_once"), [(3, 0, 3, 4), (3, 400, 3, 2), (2, 0, 3, 2)])
-@pytest.mark.quick_cases("3-0-3-4")
+@pytest.mark.slow(unless="3-0-3-4")
 def test_survivors_say_nothing_about_more_losses_or_a_much_later_crash(parts, first, idle, second, at_once):
     worker = parts(slots=32, max_attempts=3)
     lost(worker, second, 8, queue="later")

@@ -27,8 +27,6 @@ from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 QUEUES = tuple(f"q{n}" for n in range(MERGE_FROM + 1))
 NOW = "(extract(epoch from clock_timestamp()) * 1000000)::bigint"
 
@@ -154,6 +152,7 @@ def rig(postgres_server: PostgresServer) -> Iterator[Rig]:
 
 @pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("backlogs", [1, len(QUEUES)])
+@pytest.mark.slow
 def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, backlogs: int) -> None:
     """Each queue with a backlog has an old job before the dead entries and new jobs after them."""
     with pinned(request.getfixturevalue(server)) as rig:
@@ -174,6 +173,7 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
 
 
 @pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
+@pytest.mark.slow
 def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest, server: str) -> None:
     with pinned(request.getfixturevalue(server)) as rig:
         queries = ("hand_over", "release_held", "update_partitions", "partition_usage", "insert_permits")
@@ -199,6 +199,7 @@ def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest
         assert rig.buffers("hand_over", "generic") > 1000  # the entries are still there
 
 
+@pytest.mark.slow
 def test_a_turn_reads_only_the_next_keys_even_without_statistics(rig: Rig) -> None:
     rig.other.execute("""
         insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, fair)
@@ -206,6 +207,7 @@ def test_a_turn_reads_only_the_next_keys_even_without_statistics(rig: Rig) -> No
     assert rig.buffers("next_in_turn", "generic", ("rota_jobs",), first_due=1) < 300
 
 
+@pytest.mark.slow
 def test_the_finished_jobs_of_a_key_add_only_their_index_pages(rig: Rig) -> None:
     first = "ff000000-0000-0000-0000-000000000000"
     rig.other.execute(f"""
@@ -216,6 +218,7 @@ def test_the_finished_jobs_of_a_key_add_only_their_index_pages(rig: Rig) -> None
 
 
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.slow
 def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
     chance, caller = random.Random(seed), rig.connect()
     first = "select id::text from rota_jobs where state = 'held' order by priority desc, due, id limit %s"
@@ -242,6 +245,7 @@ def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig
     assert (MAIL, "") in rig.database._ranges._survey.held
 
 
+@pytest.mark.slow
 def test_the_permits_of_an_earlier_release_count_and_its_deletions_hide_none(rig: Rig) -> None:
     [theirs] = rig.admit(1, jobs=1)
     rig.other.execute("update rota_places set number = null, oldest = null")
@@ -254,6 +258,7 @@ def test_the_permits_of_an_earlier_release_count_and_its_deletions_hide_none(rig
     assert len(rig.admit(3)) == 1
 
 
+@pytest.mark.slow
 def test_a_partition_is_rechecked_while_it_holds_a_job_that_the_survey_missed(rig: Rig) -> None:
     """As after a crash that undoes a handover."""
     running = rig.hand_over(rig.admit(1, jobs=3), 1)
@@ -264,6 +269,7 @@ def test_a_partition_is_rechecked_while_it_holds_a_job_that_the_survey_missed(ri
     assert rig.other.execute("select look_at is not null from rota_rooms").fetchall() == [(True,)]
 
 
+@pytest.mark.slow
 def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_MAX_HELD_RANGES", 2)
     running = rig.hand_over(rig.admit(1, jobs=3), 1)
@@ -272,6 +278,7 @@ def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: py
     assert [job.id for job in rig.hand_over(running, 10)][1:] == held
 
 
+@pytest.mark.slow
 def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> None:
     finish = """
         insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
@@ -300,6 +307,7 @@ def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> Non
     assert rig.store.prune({State.SUCCEEDED: 0}, 4) == {State.SUCCEEDED: 3}
 
 
+@pytest.mark.slow
 def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
     rig.store.line().close()
     rig.store.rest(rig.worker, True)
@@ -312,6 +320,7 @@ def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
     assert reads < 5
 
 
+@pytest.mark.slow
 def test_a_job_that_is_committed_late_is_found(rig: Rig) -> None:
     caller = rig.connect()
     late = rig.add(due="0", on=caller)
@@ -323,6 +332,7 @@ def test_a_job_that_is_committed_late_is_found(rig: Rig) -> None:
     assert rig.claim() == [late]
 
 
+@pytest.mark.slow
 def test_a_job_of_a_prepared_transaction_is_found(rig: Rig) -> None:
     caller = rig.connect()
     caller.tpc_begin("late")
@@ -334,6 +344,7 @@ def test_a_job_of_a_prepared_transaction_is_found(rig: Rig) -> None:
     assert rig.claim() == [late]
 
 
+@pytest.mark.slow
 def test_new_priorities_and_queues_are_found_in_order(rig: Rig) -> None:
     surveyed = rig.add()
     rig.survey()
@@ -343,6 +354,7 @@ def test_new_priorities_and_queues_are_found_in_order(rig: Rig) -> None:
     assert [rig.claim(1) for _ in range(5)] == [[higher], [earlier], [surveyed], [lower], []]
 
 
+@pytest.mark.slow
 def test_a_claim_that_is_rolled_back_hides_no_job(rig: Rig) -> None:
     job, rival = rig.add(), rig.connect()
     rival.execute("update rota_jobs set worker = 'rival'")
@@ -352,7 +364,6 @@ def test_a_claim_that_is_rolled_back_hides_no_job(rig: Rig) -> None:
     assert rig.claim() == [job]
 
 
-@pytest.mark.smoke
 def test_scheduled_and_expiring_jobs_that_are_committed_late_are_found(rig: Rig) -> None:
     rig.store.insert([new(delay=3600 * SECOND, expires=SECOND)])
     caller = rig.connect()
@@ -366,6 +377,7 @@ def test_scheduled_and_expiring_jobs_that_are_committed_late_are_found(rig: Rig)
 
 
 @pytest.mark.parametrize("surveys_after", [0, 2])
+@pytest.mark.slow
 def test_the_follower_of_a_parent_that_ends_late_is_released(rig: Rig, surveys_after: int) -> None:
     parent = new(queue="q0")
     follower = new(queue="q0", after=(Dependency(parent.id, strict=False),))
@@ -382,6 +394,7 @@ def test_the_follower_of_a_parent_that_ends_late_is_released(rig: Rig, surveys_a
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.slow
 def test_claims_take_the_first_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
     """The changes are those of releases, rescues, promotions, limits and edits, and send no notification."""
     chance, caller = random.Random(seed), rig.connect()
@@ -401,6 +414,7 @@ def test_claims_take_the_first_jobs_whatever_other_processes_change(rig: Rig, se
         assert rig.claim(limit) == expected
 
 
+@pytest.mark.slow
 def test_a_store_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_MAX_RANGES", 2)
     jobs = [rig.add(priority=-n) for n in range(5)]
@@ -410,6 +424,7 @@ def test_a_store_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest
     assert rig.claim() == jobs
 
 
+@pytest.mark.slow
 def test_the_ranges_end_with_the_snapshot(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.01)
     found = rig.database._ranges = ranges.Ranges(rig.database.read)
@@ -419,6 +434,7 @@ def test_the_ranges_end_with_the_snapshot(rig: Rig, monkeypatch: pytest.MonkeyPa
     assert found.adapt([("queues", {})]) == [("queues", {})]
 
 
+@pytest.mark.slow
 def test_checks_are_rarer_with_more_connections_until_a_snapshot_is_found(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0)
     monkeypatch.setattr(ranges, "_CONNECTIONS_PER_CALL", 1)
@@ -445,6 +461,7 @@ def test_checks_are_rarer_with_more_connections_until_a_snapshot_is_found(rig: R
 
 
 @pytest.mark.parametrize("pooler", [False, True])
+@pytest.mark.slow
 def test_a_worker_finds_a_late_job_without_a_notification(rig: Rig, pooler: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.05)
     caller, ran, surveyed = rig.connect(), threading.Event(), threading.Event()
@@ -475,6 +492,7 @@ def test_a_job_whose_claim_a_crash_undid_is_found() -> None:
             assert rig.claim() == [job]
 
 
+@pytest.mark.slow
 def test_ranges_are_joined_across_the_narrowest_gaps() -> None:
     found = [Range("q", 0, due, "id", due + 1) for due in (0, 10, 1000, 1010, 2000, 3000)]
     other = Range("q", 1, 5, "id", 5)

@@ -9,7 +9,7 @@ from rota import ConfigError, NotSupported, Rota, current_job
 from stores.transactions.drivers import Undone, an_engine
 from support.stores import MAIN_DRIVERS
 
-pytestmark = [pytest.mark.slow_unless_smoke, MAIN_DRIVERS]
+pytestmark = MAIN_DRIVERS
 
 
 async def step(own, name, work, within=False):
@@ -26,6 +26,7 @@ async def step(own, name, work, within=False):
 
 
 @pytest.mark.parametrize("explicit", [True, False])
+@pytest.mark.slow
 def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
     runs = []
 
@@ -51,6 +52,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
     assert (job.refresh().status, runs, shop._look("select number from orders")) == ("succeeded", [1, 2, 2], [(2,)])
 
 
+@pytest.mark.slow
 def test_a_caught_error_and_a_repeated_transaction(shop, on):
     calls = []
 
@@ -85,7 +87,6 @@ def test_a_caught_error_and_a_repeated_transaction(shop, on):
     assert (job.refresh().status, calls, shop._look("select sum(number) from orders")) == ("succeeded", ["ship"], [(2,)])
 
 
-@pytest.mark.smoke
 def test_a_step_that_wrote_nothing_outlasts_the_rollback(postgres_shop):
     app, calls = postgres_shop.app, []
 
@@ -102,7 +103,6 @@ def test_a_step_that_wrote_nothing_outlasts_the_rollback(postgres_shop):
     assert (job.refresh().status, calls) == ("succeeded", ["charge"])
 
 
-@pytest.mark.smoke
 def test_of_two_attempts_only_one_commits_a_step(postgres_shop):
     shop, app = postgres_shop, postgres_shop.app
     with psycopg.connect(shop.url) as stalled:
@@ -127,6 +127,7 @@ def test_of_two_attempts_only_one_commits_a_step(postgres_shop):
 
 
 @pytest.mark.parametrize("store_url", ["redis"], indirect=True)
+@pytest.mark.slow
 def test_step_within_is_refused_before_the_call_without_a_transaction(postgres_shop, store_url):
     calls = []
     with psycopg.connect(postgres_shop.url, autocommit=True) as connection, Rota(store_url) as other:
@@ -139,6 +140,7 @@ def test_step_within_is_refused_before_the_call_without_a_transaction(postgres_s
             assert app.store.attempts(job.id)[0].failure.type.endswith(error.__name__)
 
 
+@pytest.mark.slow
 def test_step_within_joins_a_transaction_that_was_begun_by_hand_on_an_autocommit_engine(postgres_shop):
     @postgres_shop.app.task(retry=0, max_attempts=2)
     def order() -> None:

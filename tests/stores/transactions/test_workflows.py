@@ -23,9 +23,10 @@ from stores.transactions.conftest import Shop, argument
 from stores.transactions.drivers import Own, Undone
 from support.stores import MAIN_DRIVERS
 
-pytestmark = [pytest.mark.slow_unless_smoke, MAIN_DRIVERS]
+pytestmark = MAIN_DRIVERS
 
 
+@pytest.mark.slow
 def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
     first = shop.send_receipt.using(priority=0).enqueue(1)
 
@@ -49,6 +50,7 @@ def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callabl
         shop.app.run_one()
 
 
+@pytest.mark.slow
 def test_only_a_later_job_of_a_generator_has_links(postgres_shop: Shop) -> None:
     store = postgres_shop.app.store
     parent = new(task="z", key="z", expires=MINUTE)
@@ -60,7 +62,6 @@ def test_only_a_later_job_of_a_generator_has_links(postgres_shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("ends", ["before the commit", "after it and is not kept", "before it and is pruned after it"])
-@pytest.mark.smoke
 def test_an_open_transaction_does_not_delay_the_parent(postgres_shop: Shop, ends: str) -> None:
     store = postgres_shop.app.store
     worker = join(store)
@@ -79,6 +80,7 @@ def test_an_open_transaction_does_not_delay_the_parent(postgres_shop: Shop, ends
 
 
 @pytest.mark.parametrize("commits", [True, False])
+@pytest.mark.slow
 def test_a_parent_that_finishes_in_an_open_transaction_delays_nobody(postgres_shop: Shop, commits: bool) -> None:
     store = postgres_shop.app.store
     worker = join(store)
@@ -97,6 +99,7 @@ def test_a_parent_that_finishes_in_an_open_transaction_delays_nobody(postgres_sh
     assert {state(store, early), state(store, late)} == {State.QUEUED if commits else State.SCHEDULED}
 
 
+@pytest.mark.slow
 def test_an_older_snapshot_cannot_finish_a_parent_without_its_links(postgres_shop: Shop) -> None:
     store = postgres_shop.app.store
     worker = join(store)
@@ -112,6 +115,7 @@ def test_an_older_snapshot_cannot_finish_a_parent_without_its_links(postgres_sho
     assert is_waiting(store, follower)
 
 
+@pytest.mark.slow
 def test_finishing_within_a_transaction_releases_the_followers(postgres_shop: Shop) -> None:
     shop = postgres_shop
 
@@ -128,6 +132,7 @@ def test_finishing_within_a_transaction_releases_the_followers(postgres_shop: Sh
 @pytest.mark.parametrize(
     "level", [psycopg.IsolationLevel.REPEATABLE_READ, psycopg.IsolationLevel.SERIALIZABLE], ids=["rr", "s"]
 )
+@pytest.mark.slow
 def test_a_sequence_needs_read_committed(postgres_shop: Shop, level: psycopg.IsolationLevel) -> None:
     shop = postgres_shop
     with psycopg.connect(shop.url) as connection:
@@ -139,6 +144,7 @@ def test_a_sequence_needs_read_committed(postgres_shop: Shop, level: psycopg.Iso
     assert shop.found() == ([], [2, 3])
 
 
+@pytest.mark.slow
 def test_an_open_transaction_delays_only_its_own_sequence(postgres_shop: Shop) -> None:
     shop = postgres_shop
     with psycopg.connect(shop.url) as first, psycopg.connect(shop.url, options="-c lock_timeout=100ms") as second:
@@ -149,6 +155,7 @@ def test_an_open_transaction_delays_only_its_own_sequence(postgres_shop: Shop) -
     assert shop.found() == ([], [1, 2])
 
 
+@pytest.mark.slow
 def test_a_deadlock_between_sequences_names_its_cause(postgres_shop: Shop) -> None:
     shop = postgres_shop
     options = "-c deadlock_timeout=50ms"
@@ -169,6 +176,7 @@ def test_a_deadlock_between_sequences_names_its_cause(postgres_shop: Shop) -> No
     assert "in the same order" in message
 
 
+@pytest.mark.slow
 def test_a_job_whose_predecessor_ended_before_the_commit_needs_a_worker(postgres_shop: Shop) -> None:
     shop = postgres_shop
     task = shop.send_receipt.using(sequence="s", queue="mail")

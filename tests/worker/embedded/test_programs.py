@@ -12,8 +12,6 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.embedded.programs import Programs
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 HERE = Path(__file__).parent
 UVICORN = ("-m", "uvicorn", "--port", "0", "--app-dir", str(HERE))
 
@@ -40,6 +38,7 @@ on_sqlite = pytest.mark.parametrize("programs", ["sqlite"], indirect=True)
         (("warnings",), [], ["logged: failed deliver on attempt 1: nobody lives there"]),
     ],
 )
+@pytest.mark.slow
 def test_outcomes_are_reported_once(programs: Programs, words: tuple[str, ...], by_rota: list[str], logged: list[str]) -> None:
     with Rota(programs.url) as app:
         app.named("deliver").using(queue="mail").enqueue("Ada")
@@ -56,6 +55,7 @@ def test_outcomes_are_reported_once(programs: Programs, words: tuple[str, ...], 
 @on_sqlite
 @pytest.mark.parametrize("word", ["stay", "async"])
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, -signal.SIGINT)])
+@pytest.mark.slow
 def test_a_terminated_script_releases_its_running_jobs(
     programs: Programs, word: str, number: signal.Signals, status: int
 ) -> None:
@@ -71,6 +71,7 @@ def test_a_terminated_script_releases_its_running_jobs(
 
 @on_sqlite
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, -signal.SIGINT)])
+@pytest.mark.slow
 def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Signals, status: int) -> None:
     with Rota(programs.url) as app:
         id = app.named("linger").using(queue="mail").enqueue(600).id
@@ -85,6 +86,7 @@ def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Sig
 
 
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> None:
     program = programs.script("embedded_fork.py", "start")
     assert program.ended() == 0
@@ -99,7 +101,6 @@ def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> 
 @pytest.mark.parametrize(
     ("programs", "number"), [("sqlite", signal.SIGINT), ("postgres", signal.SIGTERM)], indirect=["programs"]
 )
-@pytest.mark.smoke
 def test_a_server_for_asgi_ends_with_its_worker(programs: Programs, number: signal.Signals) -> None:
     with Rota(programs.url) as app:
         server = programs.python(*UVICORN, "embedded_asgi:web")
@@ -116,6 +117,7 @@ def test_a_server_for_asgi_ends_with_its_worker(programs: Programs, number: sign
 
 
 @on_sqlite
+@pytest.mark.slow
 def test_a_plain_application_that_knows_no_lifespan_has_a_worker_too(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.python(*UVICORN, "embedded_asgi:plain")
@@ -126,6 +128,7 @@ def test_a_plain_application_that_knows_no_lifespan_has_a_worker_too(programs: P
 
 
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.python("-m", "gunicorn", "-c", str(HERE / "embedded_gunicorn.py"))
@@ -143,6 +146,7 @@ def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Pro
 
 @on_sqlite
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_a_simple_server_for_wsgi_starts_it_with_the_first_request(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.script("embedded_wsgi.py")

@@ -20,13 +20,10 @@ from support.postgres_servers import PostgresServer
 from support.workers import eventually, grown
 from worker.supervisor.conftest import Yard
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 
 @both
-@pytest.mark.smoke
 def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(yard: Yard, app: Rota) -> None:
     job = app.named("until").enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "2", "--lease", "10m")
@@ -43,6 +40,7 @@ def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(yard:
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_so_do_those_of_the_only_process(yard: Yard, app: Rota) -> None:
     job = app.named("until").enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "1", "--lease", "10m")
@@ -55,6 +53,7 @@ def test_so_do_those_of_the_only_process(yard: Yard, app: Rota) -> None:
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(yard: Yard, app: Rota) -> None:
     job = app.named("leave").using(max_attempts=1).enqueue()
     parent = yard.start("--processes", "1", "--lease", "10m")
@@ -81,6 +80,7 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(yard: Ya
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_the_waits_grow_while_processes_die_soon_after_their_start(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "1")
     for number, said in enumerate(["at once", "in 1 s", "in 2 s"], 1):
@@ -91,6 +91,7 @@ def test_the_waits_grow_while_processes_die_soon_after_their_start(yard: Yard, a
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_waits_and_shares_are_bounded() -> None:
     assert [restart_delay(deaths) for deaths in (1, 2, 3, 100)] == [0.0, 1.0, 2.0, 30.0]
     assert {jittered(10) for _ in range(500)} <= set(range(9, 11))

@@ -17,12 +17,11 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 DONE = "rolling restart: done, every worker is a new process"
 
 
+@pytest.mark.slow
 def test_one_after_another_is_replaced_while_jobs_run_to_their_end(yard: Yard, app: Rota) -> None:
     go = yard.folder / "go"
     jobs = app.named("until").enqueue_many([(str(go),)] * 3)
@@ -39,6 +38,7 @@ def test_one_after_another_is_replaced_while_jobs_run_to_their_end(yard: Yard, a
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(yard: Yard, app: Rota, tmp_path: Path) -> None:
     for release in ("one", "two"):
         (tmp_path / release).mkdir()
@@ -75,7 +75,6 @@ def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(yard: Ya
     assert parent.stopped() == 0
 
 
-@pytest.mark.smoke
 def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
     restart, slots = RollingRestart(), [Slot(number, None, 0.0) for number in (1, 2, 3)]
     restart.begin(slots)
@@ -88,6 +87,7 @@ def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
         assert restart.done(slot) == (slot is slots[-1])
 
 
+@pytest.mark.slow
 def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "3")
     yard.working(3)
@@ -99,6 +99,7 @@ def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
     assert app.workers() == []
 
 
+@pytest.mark.slow
 def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2")
     yard.working(2)

@@ -18,13 +18,10 @@ from support.patience import PATIENCE
 from support.workers import eventually
 from worker.supervisor.conftest import Yard
 
-pytestmark = pytest.mark.slow_unless_smoke
-
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 
 @both
-@pytest.mark.smoke
 def test_so_many_workers_share_the_jobs_and_end_together(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "3", "--name", "front", "--concurrency", "2")
     pids = yard.working(3)
@@ -41,6 +38,7 @@ def test_so_many_workers_share_the_jobs_and_end_together(yard: Yard, app: Rota) 
     assert account(app, [job.id for job in jobs], yard.ledger).repeated == {}
 
 
+@pytest.mark.slow
 def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_up(yard: Yard, app: Rota) -> None:
     good, odd, more = app.named("quick").enqueue(), app.send("no.such.task"), app.named("quick").enqueue()
     parent = yard.start("--processes", "2")
@@ -51,6 +49,7 @@ def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_
     assert parent.stopped() == 0
 
 
+@pytest.mark.slow
 def test_the_supervisor_runs_none_of_the_apps_code_and_stays_small(yard: Yard) -> None:
     parent = yard.start("--processes", "1")
     yard.working(1)
@@ -59,6 +58,7 @@ def test_the_supervisor_runs_none_of_the_apps_code_and_stays_small(yard: Yard) -
     assert psutil.Process(parent.pid).memory_info().rss < 45_000_000
 
 
+@pytest.mark.slow
 def test_its_lines_are_objects_where_the_workers_are(yard: Yard) -> None:
     parent = yard.start("--processes", "1", "--log-format", "json")
     yard.working(1)
@@ -72,6 +72,7 @@ def test_its_lines_are_objects_where_the_workers_are(yard: Yard) -> None:
     assert told[-1]["message"] == "all workers have exited"
 
 
+@pytest.mark.slow
 def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2", "--name", "front")
     yard.working(2)
@@ -87,6 +88,7 @@ def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.slow
 def test_running_jobs_may_end_within_the_time_of_a_stop(yard: Yard, app: Rota, number: int) -> None:
     job = app.named("until").enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "2")
@@ -98,6 +100,7 @@ def test_running_jobs_may_end_within_the_time_of_a_stop(yard: Yard, app: Rota, n
     assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 1)
 
 
+@pytest.mark.slow
 def test_a_signal_to_the_whole_group_counts_once(yard: Yard, app: Rota) -> None:
     """As a terminal sends Ctrl+C: the children have it from the terminal and from the supervisor."""
     job = app.named("until").enqueue(str(yard.folder / "go"))
@@ -113,6 +116,7 @@ def test_a_signal_to_the_whole_group_counts_once(yard: Yard, app: Rota) -> None:
     assert "Traceback" not in parent.log
 
 
+@pytest.mark.slow
 def test_a_job_due_in_an_hour_keeps_nobody(yard: Yard, app: Rota) -> None:
     job = app.named("quick").using(delay=3600).enqueue()
     parent = yard.start("--processes", "2", "--shutdown-timeout", "10m")
@@ -121,6 +125,7 @@ def test_a_job_due_in_an_hour_keeps_nobody(yard: Yard, app: Rota) -> None:
     assert job.refresh().status is State.SCHEDULED
 
 
+@pytest.mark.slow
 def test_a_second_signal_releases_at_once(yard: Yard, app: Rota) -> None:
     jobs = app.named("until").enqueue_many([(str(yard.folder / "never"),)] * 2)
     parent = yard.start("--processes", "2", "--concurrency", "1", "--shutdown-timeout", "10m")
@@ -166,6 +171,7 @@ sys.exit(Supervisor(SupervisorConfig(["./begin", *sys.argv[1:]])).run())
 """
 
 
+@pytest.mark.slow
 def test_what_the_system_cannot_start_is_tried_again(yard: Yard, app: Rota) -> None:
     """As while a deploy has taken away the interpreter, or where there are too many processes."""
     (yard.folder / "late.py").write_text(LATE)
@@ -192,6 +198,7 @@ def test_children_do_not_outlive_a_supervisor_that_is_killed(yard: Yard, app: Ro
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
+@pytest.mark.slow
 def test_a_process_that_is_still_loading_ends_with_its_supervisor(yard: Yard, tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text("import os, time\nfrom pathlib import Path\nPath('begun').touch()\ntime.sleep(3600)\n")
     parent = yard.start("--processes", "1", app="slow:app")
@@ -201,6 +208,7 @@ def test_a_process_that_is_still_loading_ends_with_its_supervisor(yard: Yard, tm
     assert psutil.wait_procs(children, timeout=30)[1] == []
 
 
+@pytest.mark.slow
 def test_a_stop_does_not_wait_for_what_is_still_loading(yard: Yard, tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text("import os, time\nfrom pathlib import Path\nPath('begun').touch()\ntime.sleep(3600)\n")
     parent = yard.start("--processes", "1", app="slow:app")
@@ -209,6 +217,7 @@ def test_a_stop_does_not_wait_for_what_is_still_loading(yard: Yard, tmp_path: Pa
     assert "Traceback" not in parent.log
 
 
+@pytest.mark.slow
 def test_programs_that_jobs_start_are_no_children_of_the_supervisor(yard: Yard, app: Rota, tmp_path: Path) -> None:
     told = tmp_path / "told"
     (tmp_path / "tell.py").write_text(
