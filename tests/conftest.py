@@ -217,7 +217,7 @@ def urls(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[str, 
         found = []
         for name, kind in zip(("old", "new"), request.param, strict=True):
             (tmp_path / name).mkdir()
-            found.append(stack.enter_context(fresh_url(kind, request, tmp_path / name)))
+            found.append(stack.enter_context(ready_url(kind, request, tmp_path / name)))
         yield found[0], found[1]
 
 

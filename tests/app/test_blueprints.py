@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import importlib
-import subprocess
 import sys
 from contextlib import asynccontextmanager, contextmanager
 from textwrap import dedent
@@ -14,6 +13,7 @@ from flask import Flask, current_app
 
 from rota import Blueprint, ConfigError, Rota, current_job
 from rota.testing import assert_enqueued, fresh_store
+from support import warm
 
 
 @pytest.fixture
@@ -307,7 +307,7 @@ def test_an_isolated_task_of_a_blueprint_has_its_app(project, tmp_path, command)
     })  # fmt: skip
     with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
         job = app.send("bakery.tasks.bake")
-        subprocess.run([sys.executable, *command], cwd=tmp_path, check=True)
+        warm.run([sys.executable, *command], cwd=tmp_path, check=True)
         assert job.result() == "bakery"
         assert [job.status for job in app.jobs(task="bakery.tasks.sell")] == ["succeeded"]
 

@@ -17,7 +17,7 @@ import pytest
 from rota import Rota
 from rota._utils import ids
 from rota._utils.ids import new_id
-from support.stores import fresh_url
+from support.stores import ready_url
 
 FORKED_IN_C = """
 import ctypes, os, rota._utils.ids
@@ -54,7 +54,7 @@ def test_children_of_a_fork_in_c_make_different_ids():
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
 def test_every_job_enqueued_under_uwsgi_is_stored(kind, request, tmp_path):
-    with fresh_url(kind, request, tmp_path) as url, socket.create_server(("127.0.0.1", 0)) as listener:
+    with ready_url(kind, request, tmp_path) as url, socket.create_server(("127.0.0.1", 0)) as listener:
         command = [Path(sys.executable).with_name("pyuwsgi"), "--http-socket", f"fd://{listener.fileno()}", "--master"]
         command += ["--processes", "4", "--need-app", "--wsgi-file", Path(__file__).with_name("uwsgi_app.py")]
         server = subprocess.Popen(

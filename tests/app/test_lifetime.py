@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from rota import Rota, State
+from support import warm
 
 pytestmark = pytest.mark.all_stores
 
@@ -114,5 +114,5 @@ app.close()
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 def test_a_forked_child_uses_an_app_of_its_own(store_url: str) -> None:
-    done = subprocess.run([sys.executable, "-c", FORKED, store_url], capture_output=True, text=True, timeout=60, check=False)
+    done = warm.run([sys.executable, "-c", FORKED, store_url], capture_output=True, text=True, timeout=60, check=False)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")

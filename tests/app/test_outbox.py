@@ -13,8 +13,9 @@ from pathlib import Path
 import pytest
 
 from rota import Rota, State
+from support import warm
 from support.effects import effects, ready
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -41,13 +42,13 @@ STOP = "os.kill(os.getpid(), signal.SIGSTOP); threading.Event().wait()"
 @pytest.fixture(params=["sqlite", "postgres"])
 def database(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """The application's own, with a table of its."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         yield ready(url)
 
 
 @pytest.fixture
 def redis_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    with fresh_url("redis", request, tmp_path) as url:
+    with ready_url("redis", request, tmp_path) as url:
         yield url
 
 
@@ -87,7 +88,7 @@ shop.close()
     @contextmanager
     def worker(self, app: str) -> Iterator[subprocess.Popen[bytes]]:
         command = [sys.executable, "-m", "rota", "worker", "--app", app, "--lease", "3s"]
-        with subprocess.Popen(command, cwd=self._folder, env=self._environment()) as process:
+        with warm.Popen(command, cwd=self._folder, env=self._environment()) as process:
             try:
                 yield process
             finally:
@@ -97,11 +98,11 @@ shop.close()
         """What the guide says to do when Redis has lost jobs."""
         [words] = re.findall(r"^\$ rota (jobs retry .*)$", GUIDE.read_text("utf-8"), re.MULTILINE)
         command = [sys.executable, "-m", "rota", *words.split(), "--yes"]
-        subprocess.run(command, cwd=self._folder, env=self._environment(), stdout=subprocess.DEVNULL, check=True, timeout=60)
+        warm.run(command, cwd=self._folder, env=self._environment(), stdout=subprocess.DEVNULL, check=True, timeout=60)
 
     def _python(self, program: str) -> list[str]:
         command = [sys.executable, "-c", program]
-        done = subprocess.run(
+        done = warm.run(
             command, cwd=self._folder, env=self._environment(), stdout=subprocess.PIPE, text=True, check=True, timeout=60
         )
         return done.stdout.splitlines()

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from rota import Rota
+from support import warm
 
 pytestmark = pytest.mark.all_stores
 
@@ -62,7 +63,7 @@ app.close()
 def test_processes_of_threads_that_enqueue_one_key_at_once_make_one_job(store_url: str) -> None:
     command = [sys.executable, "-c", RACER, store_url, str(THREADS), str(ROUNDS)]
     pipe = subprocess.PIPE
-    racers = [subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) for _ in range(PROCESSES)]
+    racers = [warm.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) for _ in range(PROCESSES)]
     for racer in racers:
         assert racer.stdout is not None
         assert racer.stdout.readline() == "ready\n"

@@ -13,7 +13,7 @@ import pytest
 from celery_backend import environments
 from rota import Rota
 from support.redis_servers import serving
-from support.stores import fresh_database, fresh_url, kinds, only_full
+from support.stores import kinds, only_full, ready_database, ready_url
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -36,7 +36,7 @@ def run_tests(version, file, url, folder, *options):
 
 @pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "sqlite"), only_full("5.6", "postgres")])
 def test_an_application_keeps_its_meaning(version, kind, request, tmp_path):
-    with fresh_url(kind, request, tmp_path) as url:
+    with ready_url(kind, request, tmp_path) as url:
         run_tests(version, "behaviour.py", url, tmp_path)
 
 
@@ -47,7 +47,7 @@ def test_celerys_own_command_starts_rotas_worker(version, tmp_path):
 
 @pytest.mark.parametrize("kind", kinds("postgres", "redis"))
 def test_a_django_project(kind, request, tmp_path):
-    with fresh_database(kind, request, tmp_path) as url:
+    with ready_database(kind, request, tmp_path) as url:
         run_tests("5.7", "with_django.py", url, tmp_path)
 
 
@@ -73,7 +73,7 @@ def test_celerys_command_line_and_result_backend_need_no_import(tmp_path):
 
 def test_the_guide_moves_an_application_over_and_back(request, tmp_path):
     programs, page = environments.python("5.7").parent, GUIDE.read_text("utf-8")
-    with serving(listen="tcp") as redis, fresh_url("postgres", request, tmp_path) as url, Rota(url) as store:
+    with serving(listen="tcp") as redis, ready_url("postgres", request, tmp_path) as url, Rota(url) as store:
         page = page.replace("redis://localhost:6379/0", redis.url()).replace("postgresql://localhost/shop", url)
         commands = [
             shlex.split(line)

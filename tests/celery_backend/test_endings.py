@@ -6,7 +6,7 @@ import pytest
 
 from celery_backend import environments
 from celery_backend.test_applications import HERE, run
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 )
 def test_a_task_ends_once(version, kind, only, request, tmp_path):
     shutil.copytree(HERE / "project", tmp_path, dirs_exist_ok=True)
-    with fresh_url(kind, request, tmp_path) as url:  # a stopped process could keep SQLite's lock
+    with ready_url(kind, request, tmp_path) as url:  # a stopped process could keep SQLite's lock
         run(
             tmp_path, environments.python(version), "-m", "pytest", "-q", "--tb=short", "endings.py", "-k", only, SHOP_STORE=url
         )

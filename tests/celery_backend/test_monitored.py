@@ -7,7 +7,7 @@ import pytest
 
 from celery_backend import environments
 from celery_backend.test_applications import ENVIRONMENT, run, run_tests
-from support.stores import fresh_database, fresh_url, only_full
+from support.stores import only_full, ready_database, ready_url
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -95,14 +95,14 @@ assert [expires >= eta + 0.39 for eta, expires in runs] == [True, True], "a run 
 @pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "redis"), only_full("5.6", "postgres"), ("5.7", "sqlite")])
 def test_monitors_see_workers_and_tasks(version, kind, request, tmp_path, monkeypatch):
     monkeypatch.setitem(ENVIRONMENT, "MONITORS", str(environments.python(version, environments.MONITORS)))
-    with fresh_url(kind, request, tmp_path) as url:
+    with ready_url(kind, request, tmp_path) as url:
         run_tests(version, "monitored.py", url, tmp_path)
 
 
 def test_connections_do_not_grow_with_the_pool_and_rota_keeps_its_loggers(request, tmp_path):
     python, log = environments.python("5.7"), tmp_path / "worker.log"
     (tmp_path / "shop.py").write_text(APP)
-    with fresh_database("postgres", request, tmp_path) as url:
+    with ready_database("postgres", request, tmp_path) as url:
         run(tmp_path, python, "-c", "import shop\nfor _ in range(12): shop.work.delay(True)", BROKER=f"rota+{url}")
         command = [python, "-m", "celery", "-A", "shop", "worker", "-c", "6", "-l", "info", "-f", log]
         with subprocess.Popen(command, cwd=tmp_path, env=ENVIRONMENT | {"BROKER": f"rota+{url}"}) as worker:

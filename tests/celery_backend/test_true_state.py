@@ -7,7 +7,7 @@ import pytest
 from celery_backend import environments
 from celery_backend.test_applications import HERE, run
 from support.redis_servers import serving
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -18,7 +18,7 @@ CASES = [(version, backend) for version in STORES for backend in ("rota", "redis
 @pytest.mark.parametrize(("version", "backend"), [case if case == ("5.7", "rota") else only_full(*case) for case in CASES])
 def test_celerys_state_stays_true(version, backend, request, tmp_path):
     shutil.copytree(HERE / "project", tmp_path, dirs_exist_ok=True)
-    with serving(listen="tcp") as redis, fresh_url(STORES[version], request, tmp_path) as url:
+    with serving(listen="tcp") as redis, ready_url(STORES[version], request, tmp_path) as url:
         results = {
             "rota": f"rota+{url}",
             "redis": redis.url().removesuffix("/0") + "/1",

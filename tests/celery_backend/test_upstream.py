@@ -3,7 +3,7 @@
 import pytest
 
 from celery_backend import suite
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
@@ -22,7 +22,7 @@ TASKS = (
 @pytest.mark.parametrize(("selected", "least"), [only_full(TASKS, 50), (SIGNALS, 5)], ids=["tasks", "signals"])
 def test_celerys_integration_tests_pass(selected, least, request, tmp_path):
     tests = suite.collect(["t/integration/test_tasks.py", "t/integration/test_canvas.py", "-k", selected])
-    with fresh_url("postgres", request, tmp_path) as url:
+    with ready_url("postgres", request, tmp_path) as url:
         outcomes = list(suite.run((f"rota+{url}", "{valkey}"), tests, log := tmp_path / "log").values())
     assert "failed" not in outcomes, log.read_text()
     assert outcomes.count("passed") > least

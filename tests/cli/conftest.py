@@ -16,7 +16,8 @@ from click.testing import CliRunner, Result
 
 from rota import Abandon, Job, Rota, current_job
 from rota.cli.group import rota
-from support.stores import fresh_url, kinds
+from support import warm
+from support.stores import kinds, ready_url
 
 SHOP = """
 import logging
@@ -46,7 +47,7 @@ def slow(seconds: float) -> None:
 @pytest.fixture(params=kinds("sqlite", "postgres", "redis"))
 def url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """An empty store that several processes can share, of each kind."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 
@@ -129,15 +130,13 @@ def environment(**more: str) -> dict[str, str]:
 def run(*args: str, cwd: Path, env: Mapping[str, str] | None = None, timeout: float = 60) -> subprocess.CompletedProcess[str]:
     """Run a command in a process of its own, to its end."""
     made = environment() if env is None else dict(env)
-    return subprocess.run(command(*args), cwd=cwd, env=made, capture_output=True, text=True, timeout=timeout, check=False)
+    return warm.run(command(*args), cwd=cwd, env=made, capture_output=True, text=True, timeout=timeout, check=False)
 
 
 def on_terminal(*args: str, cwd: Path, env: dict[str, str], columns: int, status: int = 0) -> str:
     """What a command writes to a terminal of this width; its exit status must be `status`."""
     ours, theirs = pty.openpty()
-    with subprocess.Popen(
-        command(*args), cwd=cwd, env=env | {"COLUMNS": str(columns)}, stdout=theirs, stderr=theirs
-    ) as process:
+    with warm.Popen(command(*args), cwd=cwd, env=env | {"COLUMNS": str(columns)}, stdout=theirs, stderr=theirs) as process:
         os.close(theirs)
         written = b""
         while True:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -28,6 +27,7 @@ from rota.alerts.targets import DeliveryFailed, Ping, Target
 from rota.alerts.watcher import Watcher
 from rota.rules.alerts import AlertState, Policy, evaluate
 from rota.rules.health import Problem, ProblemKind
+from support import warm
 from support.redis_servers import free_port
 from support.workers import eventually
 
@@ -100,7 +100,7 @@ def watching(arguments: list[str], hook: Webhook, folder: Path) -> Iterator[None
     )
     with (
         (folder / "log").open("a") as log,
-        subprocess.Popen([*arguments, "--watch", "50ms", "--for", "0"], cwd=folder, env=env, stdout=log, stderr=log) as process,
+        warm.Popen([*arguments, "--watch", "50ms", "--for", "0"], cwd=folder, env=env, stdout=log, stderr=log) as process,
     ):
         try:
             yield
@@ -181,7 +181,7 @@ def test_sigterm_ends_a_watcher_that_is_sending_or_hung(
     (tmp_path / "shop.py").write_text(SIGNAL_AS_A_POOL_STARTS.format(thread=thread, hang=hang))
     arguments = command("check", "--app", "shop:app", "--watch", "50ms", "--for", "0", "--state", "state")
     env = environment(ROTA_NOTIFY=f"json://{hook.address}/a")
-    subprocess.run(arguments, cwd=tmp_path, env=env, timeout=60, check=True)
+    warm.run(arguments, cwd=tmp_path, env=env, timeout=60, check=True)
     assert len(hook.at("/a")) == (0 if hang else 1)
 
 

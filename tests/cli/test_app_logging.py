@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from rota import Rota
+from support import warm
 
 TASKS = """
 import logging, logging.config, logging.handlers, sys
@@ -54,9 +55,7 @@ def output(folder: Path, setup: str, *options: str) -> str:
         for name, place in zip(("tasks.charge", "tasks.charge_apart"), PLACES, strict=True):
             app.named(name).using(max_attempts=1).enqueue(place)
     command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:app", "--burst", *options]
-    run = subprocess.run(
-        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=True
-    )
+    run = warm.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=True)
     return run.stdout
 
 

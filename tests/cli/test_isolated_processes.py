@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 from pathlib import Path
 
@@ -10,6 +9,7 @@ import pytest
 
 from rota import ConfigError, Rota
 from rota.worker import Worker
+from support import warm
 
 TASKS = """
 import multiprocessing, os, pathlib, time
@@ -52,7 +52,7 @@ def results(folder: Path, calls: list[tuple[object, ...]], *options: str) -> lis
     with Rota(f"sqlite:///{folder}/jobs.db") as app:
         jobs = [app.named(f"tasks.{name}").using(max_attempts=1).enqueue(*args) for name, *args in calls]
         command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:app", "--burst", "--concurrency", "1", *options]
-        subprocess.run(command, cwd=folder, capture_output=True, timeout=120, check=True)
+        warm.run(command, cwd=folder, capture_output=True, timeout=120, check=True)
         return [job.result() if job.refresh().status == "succeeded" else None for job in jobs]
 
 

@@ -17,7 +17,8 @@ from cli.conftest import Call, command, environment, on_terminal
 from cli.conftest import run as in_process
 from rota._utils.ids import new_id
 from rota.model import WorkerRow
-from support.stores import fresh_url, only_full
+from support import warm
+from support.stores import only_full, ready_url
 from support.transfers import contents, digest, fill, opened, some
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
@@ -141,7 +142,7 @@ def test_options_that_do_not_go_together_are_wrong_usage(args: tuple[str, ...], 
 
 
 def test_no_password_is_shown(tmp_path: Path, request: pytest.FixtureRequest, call: Call, files: tuple[str, str]) -> None:
-    with fresh_url("postgres", request, tmp_path) as url:
+    with ready_url("postgres", request, tmp_path) as url:
         secret = url.replace("postgres@", "postgres:geheim@")
         assert secret != url
         said = call("move", "--from", files[0], "--to", secret)
@@ -175,7 +176,7 @@ def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: t
     some(source, 12_000)
     before = contents(source)
     asked = command("move", "--from", source, "--to", target)
-    with subprocess.Popen(asked, cwd=tmp_path, env=environment(), stderr=subprocess.PIPE, text=True) as process:
+    with warm.Popen(asked, cwd=tmp_path, env=environment(), stderr=subprocess.PIPE, text=True) as process:
         assert process.stderr is not None
         for said in process.stderr:
             if said.startswith(line):
@@ -214,7 +215,7 @@ def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> Non
     source, target = urls
     some(source, 3)
     asked = [sys.executable, "-c", STOPPED, "move", "--from", source, "--to", target]
-    ended = subprocess.run(asked, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=60, check=False)
+    ended = warm.run(asked, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=60, check=False)
     assert ended.returncode == 130
     assert "Traceback" not in ended.stderr
     for url in urls:
@@ -227,7 +228,7 @@ def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str],
     some(source, 11_997)
     asked = command("move", "--from", source, "--to", target, "--json")
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-    with subprocess.Popen(asked, cwd=tmp_path, env=environment(), **pipes) as process:  # type: ignore[call-overload]
+    with warm.Popen(asked, cwd=tmp_path, env=environment(), **pipes) as process:  # type: ignore[call-overload]
         process.stderr.readline()
         process.kill()
         process.communicate()

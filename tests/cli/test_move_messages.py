@@ -14,7 +14,7 @@ from rota.admin.transfer import look, move, reopen
 from rota.admin.transfer.endpoints import Endpoint
 from rota.model import ExportedJob
 from support.redis_servers import serving
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.transfers import some
 
 AfterAPage = Callable[[Callable[[], object]], None]
@@ -30,7 +30,7 @@ def source(tmp_path: Path) -> str:
 
 @pytest.fixture
 def target(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    with fresh_url("redis", request, tmp_path) as url:
+    with ready_url("redis", request, tmp_path) as url:
         yield url
 
 

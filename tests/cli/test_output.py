@@ -10,6 +10,7 @@ import pytest
 from cli.conftest import command, environment, on_terminal, run
 from rota import Rota
 from rota.cli.output.tables import Column, _cut, _fit, _width
+from support import warm
 
 pytestmark = pytest.mark.slow
 
@@ -34,7 +35,7 @@ def test_no_encoding_ends_a_command(place: Path, args: tuple[str, ...], encoding
 
 
 def test_a_reader_that_leaves_ends_the_command_quietly(place: Path) -> None:
-    with subprocess.Popen(
+    with warm.Popen(
         command("jobs", "--limit", "3000"),
         cwd=place,
         env=environment(ROTA_URL=URL),
@@ -105,9 +106,7 @@ def test_names_of_any_script_are_cut_to_the_width(text: str, tells: bool) -> Non
 
 def test_a_closed_output_ends_nothing_with_a_traceback(place: Path) -> None:
     shell = f"{' '.join(command('stats'))} >&-"
-    ended = subprocess.run(
-        ["sh", "-c", shell], cwd=place, env=environment(ROTA_URL=URL), capture_output=True, text=True, check=False
-    )
+    ended = warm.run(["sh", "-c", shell], cwd=place, env=environment(ROTA_URL=URL), capture_output=True, text=True, check=False)
     assert (ended.returncode, ended.stderr) == (0, "")
 
 

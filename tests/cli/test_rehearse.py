@@ -119,7 +119,7 @@ def test_it_needs_no_write_lock_on_sqlite(tmp_path: Path, code: Any) -> None:
 
 
 def test_a_role_that_may_only_select_is_enough(postgres_server: PostgresServer, code: Any) -> None:
-    with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as owner:
+    with postgres_server.database(tables=True) as url, psycopg.connect(url, autocommit=True) as owner:
         fill(url)
         owner.execute("create role rehearser login")
         try:

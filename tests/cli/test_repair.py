@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import signal
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -15,6 +14,7 @@ from redis import Redis
 from cli.conftest import Call, environment, on_terminal
 from rota import Rota
 from rota.stores.redis import repair
+from support import warm
 from support.redis_servers import RedisServer, serving
 
 pytestmark = pytest.mark.slow
@@ -174,7 +174,7 @@ main()
 
 def test_a_process_that_is_interrupted_ends_without_a_traceback(damaged: str, keys: Redis, tmp_path: Path, call: Call) -> None:
     asked = [sys.executable, "-c", STOPPED, "purge", "--url", damaged]
-    ended = subprocess.run(asked, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=60, check=False)
+    ended = warm.run(asked, cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=60, check=False)
     assert ended.returncode == 130
     assert "Traceback" not in ended.stderr
     assert not keys.hexists("{rota}:damage", "mender")

@@ -13,7 +13,7 @@ from rota.cli.commands import check
 from support.fault_proxy import FaultProxy
 from support.patience import PATIENCE
 from support.redis_cluster import clustered
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 
 
 @pytest.fixture
@@ -88,7 +88,7 @@ def test_a_hung_store_fails_the_check(kind, request, tmp_path, monkeypatch):
 
     monkeypatch.setattr("rota.app.named_stores._Read.join", join)  # only the hung store's timer is short
     monkeypatch.setattr(check, "STORE_TIMEOUT", 0.5)
-    with fresh_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy:
+    with ready_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy:
         proxy.silence()
         printed = Call()("check", "--store", f"far={proxy.url}", "--store", "near=memory://", status=1)
     assert printed == "far: unavailable: the store gave no reply within 0.5 s\nnear: all is well\n"

@@ -18,6 +18,7 @@ from rota import Limit, Rota
 from rota.cli.commands.top.command import render_frame
 from rota.cli.commands.top.render import render_snapshot
 from rota.cli.commands.top.snapshot import take_snapshot
+from support import warm
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
@@ -134,7 +135,7 @@ class Screen:
     def __init__(self, *args: str, cwd: Path, env: dict[str, str]) -> None:
         self._ours, theirs = pty.openpty()
         size = {"COLUMNS": "80", "LINES": "24", "TERM": "xterm-256color"}
-        self.process = subprocess.Popen(command(*args), cwd=cwd, env=env | size, stdin=theirs, stdout=theirs, stderr=theirs)
+        self.process = warm.Popen(command(*args), cwd=cwd, env=env | size, stdin=theirs, stdout=theirs, stderr=theirs)
         os.close(theirs)
         self.shown = ""
         self._reader = threading.Thread(target=self._read, name="screen")
@@ -191,7 +192,7 @@ def test_ctrl_c_ends_the_live_view(shop: Shop, url: str, tmp_path: Path) -> None
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 def test_written_to_a_pipe_each_look_is_plain_text(shop: Shop, url: str, tmp_path: Path) -> None:
-    with subprocess.Popen(
+    with warm.Popen(
         command("top", "--interval", "200ms"), cwd=tmp_path, env=environment(ROTA_URL=url), stdout=subprocess.PIPE, text=True
     ) as process:
         assert process.stdout is not None
@@ -208,7 +209,7 @@ def test_the_live_view_outlives_the_stores_absence(tmp_path: Path) -> None:
     server = PostgresServer()
     try:
         server.start()
-        with server.schema() as url:
+        with server.tables() as url:
             with Rota(url) as app:
                 app.named("shop.greet").using(queue="mail").enqueue("Ada")
             with screen("top", "--interval", "200ms", cwd=tmp_path, url=url) as live:

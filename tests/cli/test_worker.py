@@ -16,6 +16,7 @@ import pytest
 
 from cli.conftest import command, environment, run
 from rota import Rota, State
+from support import warm
 from support.patience import PATIENCE
 
 pytestmark = pytest.mark.slow
@@ -33,7 +34,7 @@ def app(url: str) -> Iterator[Rota]:
 @contextmanager
 def worker(folder: Path, url: str, *options: str) -> Iterator[subprocess.Popen[str]]:
     """A worker of the shop, which ends with the context if it has not before."""
-    process = subprocess.Popen(
+    process = warm.Popen(
         command("worker", "--app", "shop:app", *options),
         cwd=folder,
         env=environment(ROTA_URL=url),
@@ -158,7 +159,7 @@ def test_a_standard_error_stream_that_nobody_reads_stops_nothing(folder: Path, u
 
 def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, app: Rota) -> None:
     shell = f"exec {' '.join(command('worker', '--app', 'shop:app'))} 2>&-"
-    with subprocess.Popen(["sh", "-c", shell], cwd=folder, env=environment(ROTA_URL=url)) as process:
+    with warm.Popen(["sh", "-c", shell], cwd=folder, env=environment(ROTA_URL=url)) as process:
         try:
             assert app.send("shop.greet", "Ada").wait(60).status is State.SUCCEEDED
         finally:
@@ -250,7 +251,7 @@ def test_fork_shares_the_imported_app_unless_that_has_started_a_thread(tmp_path:
     with Rota(url) as app:
         hung, job = app.named("hang").using(max_attempts=1).enqueue(), app.send("where")
         command = [sys.executable, "-m", "rota", "worker", "--app", "forked:app", "--burst", "--fork", "--concurrency", "1"]
-        with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as worker:
+        with warm.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as worker:
             log = worker.communicate(timeout=60)[1]
         imported_by, pid, jobs = job.result()
         assert (imported_by, jobs, hung.refresh().status) == (pid if start else worker.pid, 2, "failed")

@@ -13,13 +13,13 @@ from rota.admin.signal_waits import read_waits, summarize
 from rota.cli.group import rota
 from rota.errors import ConfigError
 from support.app_helpers import states
-from support.stores import fresh_url, kinds
+from support.stores import kinds, ready_url
 
 
 @pytest.fixture(params=kinds("sqlite", "postgres", "redis"))
 def store_url(request, tmp_path):
     """A store that a command can open too."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 

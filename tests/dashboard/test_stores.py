@@ -18,7 +18,7 @@ from rota.dashboard import Dashboard
 from rota.dashboard.views import stores
 from rota.testing import Clock
 from support.fault_proxy import FaultProxy
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -102,7 +102,7 @@ def test_invalid_stores_are_refused(given):
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [only_full("postgres"), "redis"])
 def test_a_hung_store_is_unavailable_and_collects_no_requests(kind, memory, request, tmp_path, monkeypatch):
-    with fresh_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy, Rota(proxy.url) as far:
+    with ready_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy, Rota(proxy.url) as far:
         far.send("count")
         client = client_of({"near": memory, "far": far})
         assert "Unavailable" not in text(client.get("/"))

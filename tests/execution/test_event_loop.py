@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import subprocess
 import sys
 import threading
 from collections.abc import Iterator
@@ -17,6 +16,7 @@ from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import Rota, State
 from rota.worker.runners import loop_watchdog
+from support import warm
 from tests.support.workers import eventually, working
 
 Loops = list[asyncio.AbstractEventLoop]
@@ -217,7 +217,7 @@ loop.run_until_complete(asyncio.to_thread(began.wait))
 loop.close()
 print(job.wait(30).status.value)
 """
-    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
+    ended = warm.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
     assert ended.stdout == "succeeded\n"
 
 
@@ -245,6 +245,6 @@ async def enqueue():
 threading.Thread(target=lambda: (threading.main_thread().join(), asyncio.run(enqueue()))).start()
 atexit.register(lambda: asyncio.run(enqueue()))
 """
-    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
+    ended = warm.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
     with Rota(url) as app:
         assert (len(app.jobs()), ended.stderr) == (6, "")

@@ -27,7 +27,7 @@ def store_url(shared_url: str) -> str:
 
 @pytest.fixture
 def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield ready(url)
 
 

@@ -11,13 +11,13 @@ from fleet import Fleet
 from rota import Rota
 from support.postgres_servers import PostgresServer
 from support.redis_servers import RedisServer, serving
-from support.stores import fresh_url, kinds
+from support.stores import kinds, ready_url
 
 
 @pytest.fixture(params=kinds("sqlite", "postgres", "redis"))
 def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
     """The URL of an empty store of each kind that others can reach."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 

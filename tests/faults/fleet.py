@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -15,6 +14,7 @@ import psutil
 
 from rota import Rota
 from rota.model import JobRow
+from support import warm
 from support.freeze import freeze
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -45,7 +45,7 @@ class Program:
             "PYTHONPATH": os.pathsep.join([*map(str, packages), str(HERE), str(HERE.parent)]),
         }
         with log.open("ab") as output:
-            self._process = subprocess.Popen(
+            self._process = warm.Popen(
                 [*before, sys.executable, "-m", module, *arguments], env=environment, stdout=output, stderr=output
             )
 

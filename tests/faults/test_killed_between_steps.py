@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import signal
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
 from rota import Rota
+from support import warm
 
 pytestmark = pytest.mark.slow
 
@@ -43,7 +43,7 @@ def test_the_next_worker_resumes_after_the_last_saved_step(store_url: str, tmp_p
 
     def run_worker() -> int:
         command = [sys.executable, "-m", "rota", "worker", "--app", "shop:app", "--burst"]
-        return subprocess.run(command, cwd=tmp_path, env=os.environ | {"STORE": store_url}, timeout=60).returncode
+        return warm.run(command, cwd=tmp_path, env=os.environ | {"STORE": store_url}, timeout=60).returncode
 
     with Rota(store_url) as app:
         job = app.send("checkout")

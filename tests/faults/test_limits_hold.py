@@ -15,7 +15,7 @@ from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import JobRow, State
 from support.execution_log import Line, account, lines
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -43,7 +43,7 @@ def test_limits_hold_while_workers_are_killed(
     for kind in stores:
         print(f"on {kind}:")  # shown where the test fails
         (tmp_path / kind).mkdir()
-        with fresh_url(kind, request, tmp_path / kind) as url, Trial(tmp_path / kind, url) as trial:
+        with ready_url(kind, request, tmp_path / kind) as url, Trial(tmp_path / kind, url) as trial:
             trial.saturate()
             for _ in range(kills):
                 trial.kill()

@@ -47,7 +47,7 @@ def bouncer(postgres_server: PostgresServer, statements: int) -> Iterator[Bounce
 
 @pytest.fixture
 def schema(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as direct:
+    with postgres_server.tables() as direct:
         yield parse_qs(urlsplit(direct).query)["schema"][0]
 
 

@@ -14,6 +14,7 @@ from fleet import Fleet
 
 from rota import Rota
 from rota.model import State
+from support import warm
 from support.execution_log import account
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -79,7 +80,7 @@ def test_a_program_in_one_archive_runs_its_own_app(url: str, app: Rota, tmp_path
         file.writestr("shop/__init__.py", "")
         file.writestr("shop/tasks.py", f"from rota import Rota\n\napp = Rota({url!r})\napp.task(name='ok')(lambda: None)\n")
         file.writestr("__main__.py", "from rota.cli import main\n\nmain()\n")
-    with subprocess.Popen([sys.executable, archive, "worker", "--app", "shop.tasks:app"], stderr=subprocess.PIPE) as worker:
+    with warm.Popen([sys.executable, archive, "worker", "--app", "shop.tasks:app"], stderr=subprocess.PIPE) as worker:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         worker.send_signal(signal.SIGTERM)
         said = worker.communicate(timeout=PATIENCE)[1]

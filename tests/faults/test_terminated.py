@@ -140,7 +140,7 @@ def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
     postgres_server: PostgresServer, tmp_path: Path, ledger: Path
 ) -> None:
     """The commits of claims wait for this test, by a trigger that is deferred to them."""
-    with postgres_server.schema() as url, Rota(url) as app:
+    with postgres_server.tables() as url, Rota(url) as app:
         fleet = Fleet(tmp_path, url, ledger)
         try:
             job = app.named("quick").enqueue()

@@ -19,7 +19,7 @@ from rota import Rota
 from rota.model import State
 from support.execution_log import Line, account, lines, starts
 from support.postgres_servers import PostgresServer
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -85,7 +85,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
 class TestOtherStores:
     @pytest.fixture(params=["sqlite", "redis"])
     def url(self, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-        with fresh_url(request.param, request, tmp_path) as url:
+        with ready_url(request.param, request, tmp_path) as url:
             yield url
 
     @pytest.mark.timeout(300)

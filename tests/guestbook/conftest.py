@@ -20,7 +20,7 @@ from examples.guestbook.app import create_app
 from examples.guestbook.guestbook import Guestbook
 from examples.guestbook.settings import Settings
 from mail.sinks import Sink
-from support.stores import fresh_database
+from support.stores import ready_database
 
 URL = "http://guestbook.example"
 ADA = {"name": "Ada", "email": "ada@example.org", "password": "correct horse battery"}
@@ -138,7 +138,7 @@ def site(make_site: MakeSite) -> Site:
 @pytest.fixture(params=["sqlite", "postgres"])
 def any_site(request: pytest.FixtureRequest, tmp_path: Path, make_site: MakeSite) -> Iterator[Site]:
     """The guestbook on each kind of database."""
-    with fresh_database(request.param, request, tmp_path) as url:
+    with ready_database(request.param, request, tmp_path) as url:
         site = make_site(database=url)
         yield site
         site.book.close()

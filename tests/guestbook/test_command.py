@@ -19,6 +19,7 @@ import pytest
 from examples.guestbook.settings import asked
 from mail.sinks import odd
 from rota.mail import read_folder
+from support import warm
 from support.workers import eventually
 
 from .conftest import ADA
@@ -36,7 +37,7 @@ def serving(folder: Path, *options: str, command: str = "module") -> Iterator[tu
     for each in ("GUESTBOOK_DATABASE", "GUESTBOOK_SMTP", "GUESTBOOK_SECRET", "GUESTBOOK_URL"):
         environment.pop(each, None)
     with (folder / "errors").open("a") as errors:
-        process = subprocess.Popen(
+        process = warm.Popen(
             [sys.executable, *COMMANDS[command], "--port", "0", *options],
             cwd=folder,
             env=environment,
@@ -95,7 +96,7 @@ def test_what_cannot_be_served_is_reported_in_a_line(tmp_path: Path) -> None:
         (["--database", "nonsense"], "guestbook: no store is known for 'nonsense'"),
         (["--host", "192.0.2.1"], "guestbook: nothing can listen on 192.0.2.1 port 0"),
     ):
-        process = subprocess.run(
+        process = warm.run(
             [sys.executable, *COMMANDS["folder"], "--port", "0", *options], cwd=tmp_path, capture_output=True, text=True
         )
         assert (process.returncode, process.stderr.count("\n")) == (1, 1), process.stderr

@@ -15,6 +15,7 @@ from docs.reader import DOCS, Reader
 from rota import Rota, current_job
 from rota.dashboard.server import serving
 from rota.http import Api, Links
+from support import warm
 
 pytestmark = pytest.mark.slow
 
@@ -30,7 +31,7 @@ def test_the_bar_moves_while_the_job_runs_and_an_open_stream_lets_the_server_sto
         environment = os.environ | {"LINK_SECRET": secrets.token_urlsafe()}
 
         def start(*arguments, **options):
-            process = subprocess.Popen([sys.executable, "-m", *arguments], cwd=tmp_path, env=environment, **options)
+            process = warm.Popen([sys.executable, "-m", *arguments], cwd=tmp_path, env=environment, **options)
             stack.enter_context(process)
             stack.callback(process.kill)
             return process

@@ -21,7 +21,7 @@ from rota import Rota, RotaError
 from rota.mail import Mailer
 from rota.mail.django import EmailBackend
 from stores.transactions.drivers import Undone, django_alias
-from support.stores import fresh_database
+from support.stores import ready_database
 
 pytestmark = pytest.mark.slow
 
@@ -34,7 +34,7 @@ Situation = Callable[[Callable[[], object]], object]
 def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Rota]:
     """An app whose store is Django's default database."""
     global mailer
-    with fresh_database(request.param, request, tmp_path) as url, Rota(url) as app, django_alias(url, "default"):
+    with ready_database(request.param, request, tmp_path) as url, Rota(url) as app, django_alias(url, "default"):
         app.migrate()
         mailer = Mailer(app, "console:")
         with settings(MAILER):

@@ -12,6 +12,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from rota import Rota
 from rota.metrics import exposition
+from support import warm
 from support.apps import app, clock, clocked, memory
 
 __all__ = ["app", "clock", "clocked", "memory"]
@@ -37,7 +38,7 @@ class Scrape:
 def serving(url: str) -> Iterator[str]:
     """Run `rota metrics --port` and yield its `host:port`. It must exit with status 0 on SIGTERM."""
     command = [sys.executable, "-m", "rota", "metrics", "--url", url, "--port", "0"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with warm.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield urlsplit(process.stdout.readline().split()[-1]).netloc
         finally:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 import traceback
 from collections.abc import Iterator
@@ -12,6 +11,7 @@ import pytest
 
 from rota import Rota
 from rota.errors import ConfigError, StoreUnavailable
+from support import warm
 from support.passwords import Rotate, guarded_url
 
 SECRET = "s3cret"
@@ -81,7 +81,7 @@ def test_supervised_workers_and_isolated_processes_follow_a_rotation(guarded: tu
     command = [sys.executable, "-m", "rota", "worker", "--app=shop:app", "--processes=1", "--log-level=debug", "--poll=0.2"]
     with (
         log.open("w") as out,
-        subprocess.Popen(command, cwd=tmp_path, stderr=out) as worker,
+        warm.Popen(command, cwd=tmp_path, stderr=out) as worker,
         Rota(url, password=file.read_text) as app,
     ):
         try:

@@ -11,7 +11,7 @@ import pytest
 from rota import Rota
 from rota.stores.shared import lifecycle
 from rota.stores.sql.store import SqlStore
-from support.stores import fresh_url
+from support.stores import ready_url
 
 pytestmark = pytest.mark.slow
 
@@ -53,7 +53,7 @@ greet.enqueue_many([()] * 3)
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 def test_nothing_is_left_open_at_its_end(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    with fresh_url(kind, request, tmp_path) as url:
+    with ready_url(kind, request, tmp_path) as url:
         ended = subprocess.run(
             [sys.executable, "-X", "dev", "-W", "ignore:This process:DeprecationWarning", "-c", PROGRAM, url],
             cwd=tmp_path,

@@ -180,7 +180,7 @@ def test_a_forked_child_has_its_own_watch(app, no_checks):
 
 
 def test_postgres_keeps_no_watch_of_a_waiter_that_has_left_or_was_killed(postgres_server):
-    with postgres_server.database() as url, Rota(url) as app, psycopg.connect(url, autocommit=True) as admin:
+    with postgres_server.database(tables=True) as url, Rota(url) as app, psycopg.connect(url, autocommit=True) as admin:
         job = app.send("later")
         admin.execute("insert into rota_watches values (gen_random_uuid(), 1)")
         with watched(app, job):
@@ -190,7 +190,7 @@ def test_postgres_keeps_no_watch_of_a_waiter_that_has_left_or_was_killed(postgre
 
 @pytest.mark.parametrize("change", ["revoke all on rota_watches from waiting", "drop table rota_watches"])
 def test_jobs_finish_and_waiters_poll_without_the_table_of_watches(postgres_server, change):
-    with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as admin:
+    with postgres_server.database(tables=True) as url, psycopg.connect(url, autocommit=True) as admin:
         with Rota(url) as owner:
             owner.migrate()
         admin.execute(f"create role waiting; grant all on all tables in schema public to waiting; {change}")
@@ -204,7 +204,7 @@ def test_jobs_finish_and_waiters_poll_without_the_table_of_watches(postgres_serv
 
 @pytest.mark.slow
 def test_waiters_poll_behind_a_pooler(postgres_server):
-    with bouncing(postgres_server.directory, default_pool_size=1) as bouncer, postgres_server.schema() as direct:
+    with bouncing(postgres_server.directory, default_pool_size=1) as bouncer, postgres_server.tables() as direct:
         url = bouncer.url(schema=parse_qs(urlsplit(direct).query)["schema"][0])
         with Rota(url) as app, Rota(direct) as near, ThreadPoolExecutor() as pool:
             job = app.send("later")

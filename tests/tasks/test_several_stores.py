@@ -13,7 +13,7 @@ import pytest
 from rota import ConfigError, JobNotFound, Rota, current_job, outputs
 from support.fault_proxy import FaultProxy
 from support.redis_servers import serving
-from support.stores import fresh_url, only_full
+from support.stores import only_full, ready_url
 
 
 def echo(value: object = None) -> object:
@@ -71,8 +71,8 @@ def test_two_apps_on_one_file_are_one_store(tmp_path, monkeypatch):
 @pytest.mark.parametrize("kind", [only_full("postgres"), "redis"])
 def test_the_server_decides_whether_two_urls_are_one_store(kind, request, tmp_path):
     with (
-        fresh_url(kind, request, tmp_path) as url,
-        fresh_url(kind, request, tmp_path) as second_url,
+        ready_url(kind, request, tmp_path) as url,
+        ready_url(kind, request, tmp_path) as second_url,
         FaultProxy.before(url) as proxy,
         Rota(url) as app,
         Rota(proxy.url) as same,

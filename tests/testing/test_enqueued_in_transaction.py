@@ -22,7 +22,7 @@ from rota.testing import (
     assert_nothing_enqueued,
     enqueued,
 )
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.workflows import Flow
 from testing.conftest import Shop
 
@@ -30,7 +30,7 @@ from testing.conftest import Shop
 @pytest.fixture(params=["sqlite", "postgres"])
 def own(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[tuple[Shop, sqlite3.Connection | psycopg.Connection]]:
     """A shop, and a connection of the test's own to its store's database."""
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         shop = Shop(url)
         shop.app.migrate()
         connection = sqlite3.connect(tmp_path / "jobs.db") if request.param == "sqlite" else psycopg.connect(_plain(url))

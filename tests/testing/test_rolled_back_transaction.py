@@ -29,13 +29,13 @@ from rota.testing import (
     fresh_store,
 )
 from stores.transactions.drivers import an_async_engine, an_engine, asyncpg_place, path_of
-from support.stores import fresh_url
+from support.stores import ready_url
 from testing.test_enqueued_in_transaction import _plain
 
 
 @pytest.fixture(params=["sqlite", "postgres"])
 def app(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Rota]:
-    with fresh_url(request.param, request, tmp_path) as url, fresh_store(Rota("memory://"), url, clock=Clock()) as app:
+    with ready_url(request.param, request, tmp_path) as url, fresh_store(Rota("memory://"), url, clock=Clock()) as app:
         yield app
         assert (app.jobs(), app.lazy_store.discards) == ([], [])  # type: ignore[attr-defined]
 

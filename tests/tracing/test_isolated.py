@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
-import subprocess
 import sys
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
+
+from support import warm
 
 PROGRAM = """
 import os, time
@@ -77,7 +78,7 @@ def test_every_isolated_attempt_has_one_span_even_if_its_process_is_killed(recei
     url, spans = receiver
     (tmp_path / "shop.py").write_text(PROGRAM)
     environment = os.environ | {"RECEIVER": url, "NO_PROXY": "127.0.0.1"}
-    subprocess.run([sys.executable, "shop.py"], cwd=tmp_path, env=environment, check=True, timeout=100)
+    warm.run([sys.executable, "shop.py"], cwd=tmp_path, env=environment, check=True, timeout=100)
     by_name = {span.name: span for span in spans}
     assert len(spans) == len(by_name) == 9
     errors = {}

@@ -69,7 +69,7 @@ def test_a_worker_that_waits_for_a_transfer_lock_starts_when_it_is_released(
 
 def test_a_worker_exits_if_postgres_rejects_its_user(postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backoff, "LOGIN_TIMEOUT", 0.2)
-    with postgres_server.schema() as url, Rota(f"{url}&user=nobody_here") as app:
+    with postgres_server.tables() as url, Rota(f"{url}&user=nobody_here") as app:
         worker = Worker(app)
         worker.start()
         assert worker.wait(60)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-import subprocess
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
+
+from support import warm
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +22,7 @@ PROGRAM = Path(__file__).with_name("django_program.py")
 def said(server: PostgresServer, folder: Path, kind: str, hook: str) -> list[str]:
     environment = {**os.environ, "ROTA_URL": f"sqlite:///{folder / 'jobs.db'}"}
     command = [sys.executable, str(PROGRAM), server.url(), kind, hook]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=90, check=False)
+    done = warm.run(command, env=environment, capture_output=True, text=True, timeout=90, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout.split()
 

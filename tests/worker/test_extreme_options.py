@@ -16,13 +16,13 @@ from rota._utils.clock import LONGEST, SECOND, to_datetime
 from rota._utils.wakeup import ready
 from rota.retries import Exponential
 from rota.worker import Worker
-from support.stores import fresh_url
+from support.stores import ready_url
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
 def test_a_worker_without_limits_runs_jobs(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     options = {"sqlite": {"patience": math.inf}, "postgres": {"connect_timeout": 10**30}, "redis": {"timeout": math.inf}}[kind]
-    with fresh_url(kind, request, tmp_path) as url, Rota(url, keep_succeeded=math.inf, **options) as app:
+    with ready_url(kind, request, tmp_path) as url, Rota(url, keep_succeeded=math.inf, **options) as app:
         job = app.task(name="answer", timeout=math.inf, keep_result=True)(lambda: 42).enqueue()
         worker = Worker(app, concurrency=10**30, lease=math.inf, poll=math.inf, shutdown_timeout=math.inf)
         worker.start()
@@ -34,7 +34,7 @@ def test_a_worker_without_limits_runs_jobs(kind: str, request: pytest.FixtureReq
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
 def test_a_pause_until_the_last_datetime_can_be_read(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    with fresh_url(kind, request, tmp_path) as url, Rota(url) as app:
+    with ready_url(kind, request, tmp_path) as url, Rota(url) as app:
         app.pause("mail", datetime.max.replace(tzinfo=UTC))
         [pause] = app.store.pauses()
         assert to_datetime(pause.until).year == 9999
@@ -78,7 +78,7 @@ def test_an_integer_that_is_too_long_to_print_is_a_config_error(option: str) -> 
 def test_a_worker_name_that_a_store_would_reject_is_escaped(
     kind: str, request: pytest.FixtureRequest, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    with fresh_url(kind, request, tmp_path) as url, Rota(url) as app:
+    with ready_url(kind, request, tmp_path) as url, Rota(url) as app:
         job = app.task(name="answer", keep_result=True)(lambda: 42).enqueue()
         worker = Worker(app, name="a\0b\udcff")
         worker.start()

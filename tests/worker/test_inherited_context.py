@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import decimal
-import subprocess
 import sys
 from contextvars import ContextVar, copy_context
 from datetime import UTC, datetime
@@ -16,6 +15,7 @@ import sentry_sdk
 
 from rota import Rota
 from rota.worker import Worker
+from support import warm
 from support.workers import eventually, working
 
 region: ContextVar[str] = ContextVar("region", default="unset")
@@ -152,6 +152,4 @@ def test_isolated_jobs_start_from_the_variables_of_the_factory(tmp_path: Path) -
     with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
         app.send("tasks.look"), app.send("tasks.look")
     command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:create", "--burst", "--concurrency", "1"]
-    assert (
-        subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=True).stdout == "north 5\n" * 2
-    )
+    assert warm.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=True).stdout == "north 5\n" * 2

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
 from rota import Rota
+from support import warm
 from support.workers import eventually
 
 TASKS = """
@@ -54,7 +54,7 @@ def folder(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("options", [[], ["--processes", "1"]])
 def test_the_factory_runs_once_before_the_first_task(folder: Path, options: list[str]) -> None:
     command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:create", "--app-dir", "code", "--concurrency", "1"]
-    with Rota(f"sqlite:///{folder}/jobs.db") as app, subprocess.Popen([*command, *options], cwd=folder) as worker:
+    with Rota(f"sqlite:///{folder}/jobs.db") as app, warm.Popen([*command, *options], cwd=folder) as worker:
         try:
             app.send("parent")
             app.send("parent")
@@ -69,7 +69,7 @@ def test_the_factory_runs_once_before_the_first_task(folder: Path, options: list
 @pytest.mark.slow(unless="drain")
 def test_a_url_set_at_run_time_reaches_the_process(folder: Path, run: str) -> None:
     (folder / "code" / "program.py").write_text(PROGRAM.format(run=run))
-    subprocess.run([sys.executable, folder / "code" / "program.py"], cwd=folder, check=True, timeout=90)
+    warm.run([sys.executable, folder / "code" / "program.py"], cwd=folder, check=True, timeout=90)
     with Rota(f"sqlite:///{folder}/jobs.db") as app:
         assert len(app.jobs(task="child")) == 1
     assert list(folder.rglob("*.db")) == [folder / "jobs.db"]

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield ready(url)
 
 

@@ -11,7 +11,7 @@ import pytest
 from rota import Rota
 from rota.admin.transfer import move, reopen
 from support.redis_servers import RedisServer, serving
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.transfers import ids, opened, some
 
 pytestmark = pytest.mark.slow
@@ -56,7 +56,7 @@ def test_a_move_brings_what_is_there_and_reports_what_is_not(
     with ExitStack() as stack:
         for each in ("first", "second"):
             (tmp_path / each).mkdir()
-        first, second = (stack.enter_context(fresh_url(kind, request, tmp_path / each)) for each in ("first", "second"))
+        first, second = (stack.enter_context(ready_url(kind, request, tmp_path / each)) for each in ("first", "second"))
         moved = move(source, first)
         assert (moved.total, ids(first)) == (9, there)
         [told] = moved.differences

@@ -14,7 +14,7 @@ from rota._utils.ids import new_id
 from rota.admin.transfer import look, move, reopen
 from rota.model import WorkerRow
 from support.newer_schema import END, migrated
-from support.stores import fresh_database
+from support.stores import ready_database
 from support.transfers import ids, interrupted, opened, some
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
@@ -86,7 +86,7 @@ def test_a_file_is_not_moved_to_itself(
 
 
 def test_a_database_is_not_moved_to_itself_under_another_name(request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    with fresh_database("postgres", request, tmp_path) as source:
+    with ready_database("postgres", request, tmp_path) as source:
         some(source)
         refused(source, source, "source and target are both")
         also = f"{source}{'&' if '?' in source else '?'}application_name=other"
@@ -96,7 +96,7 @@ def test_a_database_is_not_moved_to_itself_under_another_name(request: pytest.Fi
 
 
 def test_an_empty_database_is_not_moved_to_itself_under_another_name(request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    with fresh_database("postgres", request, tmp_path) as source:
+    with ready_database("postgres", request, tmp_path) as source:
         with opened(source):
             pass
         also = f"{source}{'&' if '?' in source else '?'}application_name=other"
@@ -145,7 +145,7 @@ def test_a_store_that_is_part_of_another_move_is_refused(files: tuple[str, str],
 def test_a_role_that_does_not_own_the_tables_may_not_lock_them(
     leaving: bool, files: tuple[str, str], request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
-    with fresh_database("postgres", request, tmp_path) as url, psycopg.connect(url, autocommit=True) as owner:
+    with ready_database("postgres", request, tmp_path) as url, psycopg.connect(url, autocommit=True) as owner:
         if leaving:
             some(url)
         else:

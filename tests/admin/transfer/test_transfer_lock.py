@@ -20,7 +20,7 @@ from rota.rules.explain import Explanation
 from rota.rules.health import Problem, ProblemKind
 from rota.stores.postgres import transfer_lock
 from rota.worker import Worker
-from support.stores import fresh_database
+from support.stores import ready_database
 from support.transfers import fill, ids, opened, shop, some
 from support.workers import eventually, working
 
@@ -66,7 +66,7 @@ def test_an_async_enqueue_reports_it_too(files: tuple[str, str]) -> None:
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 def test_a_transactional_enqueue_reports_it_too(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    with fresh_database(kind, request, tmp_path) as source:
+    with ready_database(kind, request, tmp_path) as source:
         some(source)
         move(source, f"sqlite:///{tmp_path / 'new.db'}")
         connection = sqlite3.connect(source.removeprefix("sqlite:///")) if kind == "sqlite" else psycopg.connect(source)
@@ -236,7 +236,7 @@ def test_a_transaction_that_is_open_is_waited_for_or_named(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(transfer_lock, "_LOCK_TIMEOUT", 0.5)
-    with fresh_database("postgres", request, tmp_path) as source:
+    with ready_database("postgres", request, tmp_path) as source:
         some(source)
         with closing(psycopg.connect(source)) as connection, Rota(source) as app:
             app.named("shop.some").using(connection=connection).enqueue(1)

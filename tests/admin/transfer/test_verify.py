@@ -13,7 +13,7 @@ import pytest
 from rota import Rota
 from rota.admin.transfer import Stage, TransferResult, move, reopen
 from rota.testing.contract.schedules import DUE
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.transfers import contents, digest, fill, opened, shop, some
 
 
@@ -21,7 +21,7 @@ from support.transfers import contents, digest, fill, opened, shop, some
 def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
     source, last = files
     fill(source)
-    with fresh_url("postgres", request, tmp_path) as second, fresh_url("redis", request, tmp_path) as third:
+    with ready_url("postgres", request, tmp_path) as second, ready_url("redis", request, tmp_path) as third:
         moves = [move(source, second), move(second, third), move(third, last)]
     assert {moved.digest for moved in moves} == {digest(source), digest(last)}
     assert moves[0].states == moves[1].states == moves[2].states

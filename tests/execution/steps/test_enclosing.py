@@ -25,7 +25,7 @@ from rota import Rota, current_job
 from rota.admin.waits import marks_of
 from rota.testing import rehearse
 from support.patience import PATIENCE
-from support.stores import fresh_database, kinds
+from support.stores import kinds, ready_database
 from support.workers import eventually
 
 
@@ -73,7 +73,7 @@ class Shop:
 @pytest.fixture(params=kinds("sqlite", "postgres"))
 def shop(request, tmp_path):
     """The store is in the shop's database."""
-    with fresh_database(request.param, request, tmp_path) as url, Rota(url) as app:
+    with ready_database(request.param, request, tmp_path) as url, Rota(url) as app:
         app.migrate()
         yield Shop(app, url)
 
@@ -322,7 +322,7 @@ def test_so_does_a_failed_statement_on_postgres(request, tmp_path, driver):
         with suppress(Exception):
             await connection.execute(text(query) if driver == "sqlalchemy" else query)
 
-    with fresh_database("postgres", request, tmp_path) as url, Rota("memory://") as app:
+    with ready_database("postgres", request, tmp_path) as url, Rota("memory://") as app:
         db = Shop(app, url).adb if driver == "sqlalchemy" else app.resource(connected, per="job")
         jobs = app.task(max_attempts=1)(divide).enqueue_many([(1,), (0,)])
         app.drain()

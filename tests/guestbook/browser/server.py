@@ -16,6 +16,7 @@ from pathlib import Path
 from playwright.sync_api import Page, expect
 
 from mail.sinks import Sink
+from support import warm
 from support.workers import eventually
 
 REPOSITORY = Path(__file__).parents[3]
@@ -45,7 +46,7 @@ class Guestbook:
         }
         before = self.said
         with self._said.open("ab") as output:
-            self._process = subprocess.Popen(
+            self._process = warm.Popen(
                 [sys.executable, "-m", "examples.guestbook", "--port", self._port],
                 cwd=self._folder,
                 env=os.environ | told,

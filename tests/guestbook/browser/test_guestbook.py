@@ -23,7 +23,7 @@ from guestbook.browser.server import (
 )
 from guestbook.browser.visits import Visits
 from mail.sinks import sink
-from support.stores import fresh_database, kinds
+from support.stores import kinds, ready_database
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -42,7 +42,7 @@ def served(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     """A guestbook for all tests of this module, with a mail server."""
     folder = tmp_path_factory.mktemp("guestbook")
     with (
-        fresh_database(request.param, request, folder) as database,
+        ready_database(request.param, request, folder) as database,
         sink() as server,
         serving(database, server.url(), folder) as guestbook,
     ):

@@ -15,7 +15,7 @@ from guestbook.browser.server import Guestbook, Letters, confirm, newcomer, sign
 from mail.sinks import HANG, free_port, odd, sink
 from rota import Rota, State
 from support.patience import PATIENCE
-from support.stores import fresh_database, kinds
+from support.stores import kinds, ready_database
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -29,7 +29,7 @@ Serve = Callable[[str], Guestbook]
 def serve(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Serve]:
     """Starts a guestbook whose mail goes to this URL."""
     with ExitStack() as until_the_end:
-        database = until_the_end.enter_context(fresh_database(request.param, request, tmp_path))
+        database = until_the_end.enter_context(ready_database(request.param, request, tmp_path))
 
         def start(mail: str) -> Guestbook:
             guestbook = Guestbook(database, mail, tmp_path)

@@ -24,7 +24,7 @@ from support.postgres_servers import PostgresServer
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:
     """A schema of the test's own, whose tables are not there yet."""
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield url
 
 

@@ -20,7 +20,7 @@ from support.workers import eventually, working
 
 @pytest.fixture
 def url(postgres_server):
-    with postgres_server.database() as url:
+    with postgres_server.database(tables=True) as url:
         yield url
 
 

@@ -68,7 +68,7 @@ class Fleet:
 
 @pytest.fixture
 def url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield url
 
 
@@ -268,7 +268,7 @@ def test_notify_false_silences_every_way_to_enqueue(postgres_server: PostgresSer
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_rechecks")
 def test_listen_url_wakes_a_worker_behind_a_pooler(postgres_server: PostgresServer, caplog: pytest.LogCaptureFixture) -> None:
-    with postgres_server.database() as direct, bouncing(postgres_server.directory) as bouncer:
+    with postgres_server.database(tables=True) as direct, bouncing(postgres_server.directory) as bouncer:
         database = str(psycopg.conninfo.conninfo_to_dict(direct)["dbname"])
         with (
             Rota(bouncer.url(database, listen_url=f"{direct}&application_name=direct")) as app,
@@ -292,7 +292,7 @@ def test_listen_url_may_lead_to_a_proxy_that_keeps_sessions(
 ) -> None:
     """Like a transaction pooler, it reports a process id of its own. The short timeout makes the worker ping through it."""
     with (
-        postgres_server.schema() as direct,
+        postgres_server.tables() as direct,
         bouncing(postgres_server.directory, pool_mode="session") as proxy,
         Rota(direct, listen_url=proxy.url(), reply_timeout=2) as app,
     ):

@@ -17,7 +17,7 @@ from support.workers import eventually
 
 @pytest.mark.parametrize("outcome", ["succeeded", "failed", "again"])
 def test_a_finish_that_waits_for_a_job_has_locked_no_later_one(postgres_server: PostgresServer, outcome: str) -> None:
-    with postgres_server.database() as url, closing(open_store(url)) as store, ThreadPoolExecutor(1) as pool:
+    with postgres_server.database(tables=True) as url, closing(open_store(url)) as store, ThreadPoolExecutor(1) as pool:
         worker = join(store)
         earlier, later = running(store, worker), running(store, worker)
         ends = [Completion(later.id, later.claim, Succeeded()), Completion(earlier.id, earlier.claim, OUTCOMES[outcome])]

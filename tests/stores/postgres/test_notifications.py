@@ -23,7 +23,7 @@ MANY = 20_000
 @pytest.fixture
 def store(postgres_server: PostgresServer) -> Iterator[Store]:
     """A store in which a worker sleeps."""
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         store = open_store(url)
         row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
         store.join(row)

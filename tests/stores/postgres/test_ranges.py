@@ -138,7 +138,7 @@ def pinned(server: PostgresServer) -> Iterator[Rig]:
         patch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
         patch.setattr(ranges, "_FULL_SURVEY_INTERVAL", 3600)
         patch.setattr(ranges, "_CHECK_INTERVAL", 3600)
-        rig = Rig(server, stack.enter_context(server.schema()), stack)
+        rig = Rig(server, stack.enter_context(server.tables()), stack)
         rig.churn(100)
         eventually(rig.survey)
         yield rig

@@ -31,7 +31,7 @@ HEAVY = f'["{"x" * 2_000_000}"]'
 
 @pytest.fixture
 def url(postgres_server: PostgresServer, request: pytest.FixtureRequest) -> Iterator[str]:
-    with postgres_server.database() as url:
+    with postgres_server.database(tables=True) as url:
         if getattr(request, "param", "direct") == "direct":
             yield url
         else:

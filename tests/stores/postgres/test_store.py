@@ -30,7 +30,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:
     """A schema of the test's own, whose tables are not there yet."""
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield url
 
 
@@ -80,7 +80,7 @@ def test_finishing_and_claiming_is_one_round_trip(store: Store) -> None:
 def test_two_schemas_do_not_wake_each_other(postgres_server: PostgresServer, store: Store) -> None:
     store.rest(worker(store), True)
     line = store.line()
-    with postgres_server.schema() as other_url:
+    with postgres_server.tables() as other_url:
         other = open_store(other_url)
         other.rest(worker(other), True)
         other.insert([job()])

@@ -27,7 +27,7 @@ NEVER = (3600, 3600)
 
 @pytest.fixture
 def url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield url
 
 

@@ -20,7 +20,7 @@ from rota.stores.redis.client import Client
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
 from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, state
 from support.redis_servers import RedisServer
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.workers import eventually, working
 
 AWHILE = 0.05
@@ -29,7 +29,7 @@ AWHILE = 0.05
 
 @pytest.fixture
 def url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    with fresh_url("redis", request, tmp_path) as url:
+    with ready_url("redis", request, tmp_path) as url:
         yield url
 
 

@@ -30,7 +30,7 @@ def store_url(shared_url: str) -> str:
 @pytest.fixture
 def postgres(postgres_server: PostgresServer) -> Iterator[tuple[Store, Connection]]:
     """For transactions beside which others write: a SQLite file has but one writer."""
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         store = open_store(url)
         store.open()
         own = connect(url)

@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from rota import Rota, StoreUnavailable
+from support import warm
 from support.workers import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="open files cannot be deleted")]
@@ -35,7 +36,7 @@ def web(path: Path) -> Iterator[Rota]:
 
 
 def in_process(code: str, *arguments: object) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([sys.executable, "-c", code, *map(str, arguments)], capture_output=True, text=True, check=False)
+    return warm.run([sys.executable, "-c", code, *map(str, arguments)], capture_output=True, text=True, check=False)
 
 
 def send_from_new_process(path: Path, task: str) -> subprocess.CompletedProcess[str]:
@@ -238,7 +239,7 @@ with rota.Rota(sys.argv[1]) as app:
 @pytest.mark.parametrize("suffixes", [("-wal",), ("-shm",), ("-wal", "-shm")])
 def test_busy_writers_recover_from_a_deleted_log(web: Rota, path: Path, suffixes: tuple[str, ...]) -> None:
     command = [sys.executable, "-c", WRITER, web.url]
-    writers = [subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(3)]
+    writers = [warm.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) for _ in range(3)]
     try:
         accepted = [writer.stdout.readline().strip() for writer in writers]  # each has the files open
         for writer in writers:

@@ -74,7 +74,7 @@ _TABLES = ("rota_jobs", "rota_history", "rota_attempts", "rota_links", "rota_wor
 @pytest.fixture(scope="session")
 def postgres_tables(postgres_server: PostgresServer) -> Iterator[str]:
     """A database's URL: the store's tables are made once, since that takes longer than a test."""
-    with postgres_server.database() as url:
+    with postgres_server.database(tables=True) as url:
         with Rota(url, schema=SCHEMA) as app, postgres_server.connect(urlsplit(url).path[1:]) as admin:
             app.migrate()
             admin.execute("create table orders (number integer)")

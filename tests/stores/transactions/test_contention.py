@@ -24,7 +24,7 @@ KEYS = [f"k{number}" for number in range(6)]
 
 @pytest.fixture
 def url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.schema() as url:
+    with postgres_server.tables() as url:
         yield url
 
 

@@ -10,12 +10,12 @@ import pytest
 import wrapt
 
 from rota import ConfigError, Rota
-from support.stores import fresh_database
+from support.stores import ready_database
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 def test_a_wrapped_connection_joins_its_transaction(kind, request, tmp_path):
-    with fresh_database(kind, request, tmp_path) as url, Rota(url) as app:
+    with ready_database(kind, request, tmp_path) as url, Rota(url) as app:
         app.migrate()
         plain = sqlite3.connect(url.removeprefix("sqlite:///")) if kind == "sqlite" else psycopg.connect(url)
         with closing(wrapt.ObjectProxy(wrapt.ObjectProxy(plain))) as connection:

@@ -12,7 +12,7 @@ from rota import Cron, Every, Rota
 from rota.stores.transactions import ConnectionAdapter, adapter_for
 from rota.testing import Clock
 from rota.testing.stores import empty_store
-from support.stores import MAIN_DRIVERS, fresh_database
+from support.stores import MAIN_DRIVERS, ready_database
 
 pytestmark = MAIN_DRIVERS
 
@@ -60,7 +60,7 @@ def test_a_change_commits_and_rolls_back_with_the_transaction(shop, on):
 
 def test_an_open_transaction_delays_only_the_schedules_that_it_has_locked(request, tmp_path):
     clock = Clock(datetime(2030, 1, 1, tzinfo=UTC))
-    with fresh_database("postgres", request, tmp_path) as url, Rota(url, clock=clock) as app, psycopg.connect(url) as own:
+    with ready_database("postgres", request, tmp_path) as url, Rota(url, clock=clock) as app, psycopg.connect(url) as own:
         ran = []
         task = app.task(lambda name: ran.append(name), name="t")
         task.schedule(Every("1h", name="in code"), "in code")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import sqlite3
-import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -23,6 +22,7 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from rota import ConfigError, Rota, State
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_engine, asyncpg_place, django_alias, path_of
+from support import warm
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
@@ -331,5 +331,5 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 def test_in_a_forked_child_nobody_has_a_turn() -> None:
-    done = subprocess.run([sys.executable, "-c", FORKED], capture_output=True, text=True, timeout=60, check=True)
+    done = warm.run([sys.executable, "-c", FORKED], capture_output=True, text=True, timeout=60, check=True)
     assert done.stdout == "0\n"

@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 import re
 import signal
-import subprocess
 import sys
 from pathlib import Path
 from urllib.request import urlopen
 
+from support import warm
 from support.patience import PATIENCE
 from support.workers import eventually
 
@@ -24,7 +24,7 @@ class Program:
         # Buffered, so that a `print` with `flush` is one write, which another thread's log line cannot split.
         environment = os.environ | {"BESIDE_URL": url, "PYTHONPATH": str(HERE), "PYTHONUNBUFFERED": ""}
         with said.open("wb") as output:
-            self.process = subprocess.Popen(command, env=environment, cwd=said.parent, stdout=output, stderr=output)
+            self.process = warm.Popen(command, env=environment, cwd=said.parent, stdout=output, stderr=output)
 
     @property
     def said(self) -> str:

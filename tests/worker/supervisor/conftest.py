@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 import signal
-import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -15,8 +14,9 @@ import psutil
 import pytest
 
 from rota import Rota
+from support import warm
 from support.patience import PATIENCE
-from support.stores import fresh_url
+from support.stores import ready_url
 from support.workers import eventually
 
 TESTS = Path(__file__).parents[2]
@@ -83,7 +83,7 @@ class Supervised:
         } | more
         command = [*before, sys.executable, "-m", module, "worker", "--app", app, "--lease", "5s", "--poll", "1s", *options]
         with self._log.open("ab") as output:
-            self._process = subprocess.Popen(command, cwd=folder, env=environment, stdout=output, stderr=output)
+            self._process = warm.Popen(command, cwd=folder, env=environment, stdout=output, stderr=output)
 
     @property
     def pid(self) -> int:
@@ -161,7 +161,7 @@ class Yard:
 
 @pytest.fixture(params=["sqlite"])
 def url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
-    with fresh_url(request.param, request, tmp_path) as url:
+    with ready_url(request.param, request, tmp_path) as url:
         yield url
 
 
