@@ -22,11 +22,13 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check $(addpre
 install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 
 # A test process for each of up to two processors, and spare ones, for tests mostly wait. Each starts servers of its own.
-SPARE := 2
+SPARE := 1
 test-slow test-full: SPARE := 3
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(2, os.cpu_count() or 1) + $(SPARE))')
-# Compiling first keeps that time out of the tests that measure how long a process takes.
-PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest --numprocesses $(WORKERS) --dist worksteal --durations 20
+# With its plugins loaded automatically, pytest would also rewrite the asserts of all of Rota and Hypothesis in each process.
+PLUGINS := --disable-plugin-autoload -p xdist -p timeout -p rota.testing.pytest_plugin
+# Compiling first spares each test process that work.
+PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest $(PLUGINS) --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
 .PHONY: help docs setup demo dashboard guestbook test test-slow test-full celery-suite mutate static lock bench bench-all clean
@@ -51,7 +53,7 @@ test: $(WITH_TEST) ## run the quick tests, which need only Python and PyPI
 test-slow: $(WITH_SLOW) ## run the slow tests; some fetch programs from Debian and conda-forge
 	@$(PYTEST) -m slow
 
-test-full: $(WITH_SLOW) ## run every test on every store and with every version of the libraries
+test-full: $(WITH_SLOW) ## run all three tiers, as a release needs
 	@$(PYTEST) --full
 
 celery-suite: $(WITH_SLOW) ## run Celery's integration suite on Rota and on Valkey; see `make celery-suite ARGS=--help`

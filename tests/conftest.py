@@ -56,11 +56,18 @@ if sys.version_info < (3, 11, 8):
 
     ast.parse = _parse_without_collecting
 
-# A busy machine pauses an example for longer than Hypothesis allows by default.
+# A busy machine pauses an example for longer than Hypothesis allows by default. Fixed examples make a run repeatable.
 with suppress(ImportError):  # the environments of other libraries' versions lack it
     from hypothesis import HealthCheck, settings
 
-    settings.register_profile("patient", settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+    settings.register_profile(
+        "patient",
+        settings.default,
+        deadline=None,
+        derandomize=True,
+        database=None,
+        suppress_health_check=[HealthCheck.too_slow],
+    )
     settings.load_profile("patient")
 
 pytest_plugins = ["support.browser", "support.tiers", "support.watchdog"]

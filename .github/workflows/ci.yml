@@ -43,7 +43,7 @@ jobs:
   slow:
     runs-on: ubuntu-latest
     container: python:3.11-bookworm # it fetches servers and a browser from Debian
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
       - run: make test-slow
@@ -84,7 +84,7 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     container: python:3.11-bookworm # the slow tier fetches servers and a browser from Debian
-    timeout-minutes: 120
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:

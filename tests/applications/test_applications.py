@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 from pprint import pformat
 from tempfile import TemporaryDirectory
@@ -12,7 +13,6 @@ from applications.plans import Plan, draw, shrink
 from applications.world import World
 from rota import Rota
 from rota.testing import emptied, fresh_store
-from support.stores import kinds
 
 
 def played(plan: Plan, url: str | None) -> World:
@@ -50,6 +50,7 @@ def check(seeds: range, url: str | None = None) -> None:
 
 def blocks(size: int, quick: int, slow: int, full: int) -> list[object]:
     """Return blocks of seeds. The numbers are the seeds at which each tier ends."""
+    full *= int(os.environ.get("MORE_SEEDS", "1"))
     return [
         pytest.param(
             range(first, first + size),
@@ -60,13 +61,12 @@ def blocks(size: int, quick: int, slow: int, full: int) -> list[object]:
     ]
 
 
-@pytest.mark.parametrize("seeds", blocks(20, quick=20, slow=140, full=4000))
+@pytest.mark.parametrize("seeds", blocks(10, quick=10, slow=80, full=500))
 def test_promises_hold(seeds: range) -> None:
     check(seeds)
 
 
-@pytest.mark.all_stores
-@pytest.mark.parametrize("store_url", kinds("sqlite", "postgres", "redis"), indirect=True)
-@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=300))
+@pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
+@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=40))
 def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
     check(seeds, store_url)

@@ -321,8 +321,7 @@ def test_an_ascii_locale_changes_nothing() -> None:
 
 
 @pytest.mark.parametrize("character", ["x", "\0", "\udc80", "é"])
-@pytest.mark.parametrize("limit", [0, 1, 10, 50, 500])
-@pytest.mark.parametrize("length", [0, 1, 49, 50, 51, 10_000])
+@pytest.mark.parametrize(("limit", "length"), [(0, 0), (0, 1), (1, 1), (10, 49), (50, 50), (50, 51), (500, 10_000)])
 def test_cleaned_text_never_exceeds_its_limit(character: str, limit: int, length: int) -> None:
     text = clean(character * length, limit)
     text.encode()

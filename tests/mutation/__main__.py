@@ -51,7 +51,7 @@ def main() -> int:
     options.report.parent.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory(prefix="rota-mutants-") as folder:
         scratch = Path(folder).resolve()
-        for name in ("src", "tests", "examples"):
+        for name in ("src", "tests", "examples", "docs"):
             shutil.copytree(ROOT / name, scratch / name, ignore=shutil.ignore_patterns("__pycache__"))
         shutil.copy(ROOT / "pyproject.toml", scratch)
         return _run(scratch, options)

@@ -44,15 +44,10 @@ def answer(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
 def test_the_rule_decides_as_the_table_reports(vector: Vector) -> None:
-    admission, _ = answer(vector)
+    sizes, (admission, after) = vector.sizes, answer(vector)
     assert admission.admitted == list(vector.admitted)
     assert {held.id: (f"{held.by}", _offset(held.until)) for held in admission.held} == vector.held
     assert _offset(admission.again_at) == vector.again_at
-
-
-@pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-def test_the_rule_leaves_the_instances_as_the_table_reports(vector: Vector) -> None:
-    sizes, (_, after) = vector.sizes, answer(vector)
     running = {
         f"{instance}": used.running
         for instance, used in after.items()

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-SEEDS = "0:5"
-QUICK_SEEDS = 2
+TIERS = {0: [], 1: [pytest.mark.slow], 2: [pytest.mark.slow], 3: [pytest.mark.full], 4: [pytest.mark.full]}
+"""The seeds that run without the option, with their markers."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--seeds", default=SEEDS, help="the simulation's seeds: one, as in 17, or a range, as in 0:1000")
+    parser.addoption("--seeds", help="the simulation's seeds: one, as in 17, or a range, as in 0:1000")
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    if "seed" in metafunc.fixturenames:
-        first, _, end = metafunc.config.getoption("seeds", SEEDS).partition(":")
-        seeds = range(int(first), int(end or int(first) + 1))
-        metafunc.parametrize("seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= QUICK_SEEDS)) for seed in seeds])
+    if "seed" not in metafunc.fixturenames:
+        return
+    if given := metafunc.config.getoption("seeds", None):
+        first, _, end = given.partition(":")
+        metafunc.parametrize("seed", range(int(first), int(end or int(first) + 1)))
+    else:
+        metafunc.parametrize("seed", [pytest.param(seed, marks=marks) for seed, marks in TIERS.items()])

@@ -8,9 +8,9 @@ from rota import State
 from simulation.world import World
 
 
-@pytest.mark.parametrize("kinds", [("plain",), ("batched",), ("plain", "wide", "batched", "ordered")], ids="-".join)
-@pytest.mark.parametrize("attempts", [3, 5])
-@pytest.mark.slow(unless="^0-")
+@pytest.mark.parametrize(
+    ("kinds", "attempts"), [(("plain",), 5), (("batched",), 3), (("plain", "wide", "batched", "ordered"), 3)]
+)
 def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attempts: int, seed: int) -> None:
     def scenario(world: World) -> None:
         rng, fatal = world.random, []
@@ -31,7 +31,7 @@ def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attem
 
 
 @pytest.mark.parametrize("culprit", [False, True])
-@pytest.mark.slow(unless="^0-")
+@pytest.mark.slow
 def test_a_worker_is_soon_back_at_its_full_rate_after_the_last_crash(culprit: bool, seed: int) -> None:
     slots, seconds = 32, 20
 

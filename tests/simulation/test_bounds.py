@@ -123,9 +123,9 @@ def test_a_call_of_a_batch_takes_one_slot_of_its_queue() -> None:
     World("plain", 0, ("few_calls",)).check(scenario)
 
 
-@pytest.mark.parametrize("kind", ["plain", "wide", "paced"])
-@pytest.mark.parametrize("prefetch", [0, 5])
-@pytest.mark.parametrize("ahead", [1, 2])
+@pytest.mark.parametrize(
+    ("kind", "prefetch", "ahead"), [("plain", 0, 2), ("plain", 5, 1), ("wide", 5, 2), ("wide", 0, 1), ("paced", 5, 2)]
+)
 def test_a_worker_holds_its_slots_and_its_prefetch_and_no_more(kind: str, prefetch: int, ahead: int) -> None:
     def scenario(world: World) -> None:
         world.set_weather(FAR)

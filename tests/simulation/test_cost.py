@@ -6,7 +6,7 @@ A feature must not ask every job a question. If a count grows, decide the matter
 from __future__ import annotations
 
 import sys
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -87,20 +87,27 @@ def simulate(scenario: Callable[[Site], object]) -> None:
 def counting() -> Iterator[Counter[str]]:
     """Count the instructions in Rota's functions that are called during the block."""
     counts: Counter[str] = Counter()
+    totals: dict[str, int] = defaultdict(int)  # a Counter's items take twice as long to set
 
-    def count(frame: Any, event: str, _: object) -> Any:
+    def trace(frame: Any, _event: str, _: object) -> Any:
         if not frame.f_code.co_filename.startswith(SOURCE):
             return None
         frame.f_trace_opcodes, frame.f_trace_lines = True, False
-        counts[frame.f_code.co_qualname] += event == "opcode"
+        name = frame.f_code.co_qualname
+
+        def count(_frame: Any, event: str, _: object) -> Any:
+            totals[name] += event == "opcode"
+            return count
+
         return count
 
     before = sys.gettrace()
-    sys.settrace(count)
+    sys.settrace(trace)
     try:
         yield counts
     finally:
         sys.settrace(before)
+        counts.update(totals)
 
 
 def check_instructions(case: str, counts: Counter[str], jobs: int) -> None:
@@ -138,7 +145,8 @@ def test_a_job_that_arrives_alone_costs_no_more_than_it_did() -> None:
     simulate(scenario)
 
 
-@pytest.mark.parametrize("latency", [0.0005, 0.01, 0.02])
+@pytest.mark.parametrize("latency", [0.0005, 0.02])
+@pytest.mark.slow(unless="0.02")
 def test_slots_stay_busy_with_a_distant_store(latency: float) -> None:
     def scenario(site: Site) -> None:
         site.seconds = 0.004

@@ -90,6 +90,7 @@ def test_a_worker_that_wakes_after_its_lease_starts_no_prefetched_job(kind: str)
 
 @pytest.mark.parametrize("fault", ["freeze", "outage", "loss"])
 @pytest.mark.parametrize("kind", ["plain", "once", "narrow"])
+@pytest.mark.slow(unless="once|plain-outage|narrow-loss")
 def test_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
     """A freeze or an outage outlasts the lease. The message of an outage arrives after the worker has rejoined."""
 
@@ -246,6 +247,7 @@ def test_a_worker_that_is_short_of_cpu_slows_down_and_then_reaches_the_rate_agai
     World("rate", 0).check(scenario)
 
 
+@pytest.mark.slow
 def test_a_quota_in_tokens_is_used_while_workers_are_killed() -> None:
     def scenario(world: World) -> None:
         for _ in range(150):

@@ -4,54 +4,43 @@ import pytest
 
 from rota.testing.contract import StoreContract
 
-ON_SQLITE = (
-    *("changes", "context", "debounce", "edits", "extremes", "history", "id_collisions", "limit_table"),
-    *("lasting_keys", "many_queues", "queries", "search", "stats", "transfer", "transfer_lock", "workflow_transfer"),
+QUICK_ON_POSTGRES = (
+    *("batches", "channels", "claims", "envelopes", "fences", "guards", "inserts", "key_sizes", "leases", "lifetime"),
+    *("limit_claims", "limit_handover", "limit_permits", "logs", "messages", "outcomes", "plain_claims", "quotas"),
+    *("signals", "starts", "steps", "transactional", "turns", "unique_keys", "wakeups"),
+    "test_a_history_swap_that_expects_another_version_changes_nothing",
+    "test_an_attempt_is_either_finished_or_lost",
+    "test_claims_at_once_let_in_no_more_than_may_run",
+    "test_claims_from_many_queues_are_in_order",
+    "test_each_state_has_its_own_age_and_those_without_one_stay",
+    "test_outcome_is_kept_until_the_last_follower_is_gone",
+    "test_producers_that_race_a_job_s_end_add_one_job_for_a_lasting_key",
+    "test_sequence_goes_on_however_a_job_finishes",
+    "test_the_id_of_a_different_job_is_refused",
 )
-"""The contract's modules that the quick tier runs only on SQLite."""
-SLOW_ON_POSTGRES = (
-    *("current_outcomes", "dependencies", "dependency_ends", "deploys", "expiry"),
-    *("pausing", "pruning", "repeats", "restarts", "schedules"),
-)
-"""The contract's modules that the quick tier runs on SQLite, whose SQL Postgres mostly shares, and on Redis."""
-GUARDS = {
-    "postgres": (
-        "test_a_history_swap_that_expects_another_version_changes_nothing",
-        "test_producers_that_race_a_job_s_end_add_one_job_for_a_lasting_key",
-        "test_claims_from_many_queues_are_in_order",
-        "test_each_state_has_its_own_age_and_those_without_one_stay",
-        "test_outcome_is_kept_until_the_last_follower_is_gone",
-        "test_the_id_of_a_different_job_is_refused",
-    ),
-    "redis": (
-        "test_a_claim_does_what_the_table_says",
-        "test_a_failure_keeps_any_text",
-        "test_a_held_job_is_queued_and_held_again_while_there_is_no_room",
-        "test_a_history_swap_that_expects_another_version_changes_nothing",
-        "test_a_lasting_key_counts_from_the_first_insert",
-        "test_all_of_a_load_arrive_or_none",
-        "test_calls_during_the_run_give_one_more_run",
-        "test_every_move_does_what_the_table_says",
-        "test_imported_jobs_go_on_waiting",
-        "test_keys_hold_where_they_arrived",
-        "test_only_a_job_that_did_not_succeed_gets_other_arguments",
-        "test_only_jobs_in_the_states_asked_for_are_edited",
-        "test_the_id_of_a_different_job_is_refused",
-        "test_the_same_move_changes_its_seal_and_another_does_not",
-        "test_what_is_there_stays_and_is_not_counted",
-    ),
-}
-"""Tests of those modules that stay quick on a server: no other quick test notices when a guard of that store is removed."""
+"""The modules and tests whose first case is quick on Postgres, which costs four times as much as SQLite and shares most SQL."""
+ALL_CASES = ("fences", "test_claim_passes_over_jobs_in_other_states", "test_outcome_is_kept_until_the_last_follower_is_gone")
+"""Those of them in which each case checks another condition of a query."""
+FIRST_CASE = ("extremes", "test_any_text_arrives", "test_all_goes_on_once_a_seal_is_lifted")
+"""On SQLite and Redis the contract is quick, except for the further cases of these."""
+SLOW = ("test_batches_of_thousands_go_through_every_operation",)
 IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 
+_first_cases: dict[tuple[str, str], str] = {}
 
-def case_marks(item: pytest.Function, words: set[str]) -> list[pytest.MarkDecorator]:
+
+def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator]:
     """The contract ships with Rota, and so cannot carry the markers of this project's tiers."""
-    module = item.function.__module__.rpartition(".")[2]
-    is_slow = module in ON_SQLITE or (module in SLOW_ON_POSTGRES and "postgres" in words)
-    is_guard = any(item.originalname in GUARDS.get(word, ()) for word in words)
-    return [pytest.mark.all_stores(quick=is_guard or not is_slow, memory=module in IN_MEMORY)]
+    names = {item.function.__module__.rpartition(".")[2], item.originalname}
+    store = item.callspec.params["store_url"] if hasattr(item, "callspec") else "sqlite"
+    is_first = _first_cases.setdefault((item.originalname, store), item.name) == item.name
+    if store == "postgres":
+        is_quick = not names.isdisjoint(QUICK_ON_POSTGRES if is_first else ALL_CASES)
+    else:
+        is_quick = names.isdisjoint(SLOW) and (is_first or names.isdisjoint(FIRST_CASE))
+    stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))
+    return [stores] if is_quick else [stores, pytest.mark.slow]
 
 
 class TestStores(StoreContract):

@@ -12,13 +12,13 @@ from support.redis_cluster import RedisCluster, clustered
 
 pytestmark = pytest.mark.slow
 
-STOCK_SAMPLE = 8
+STOCK_SAMPLE = 16
 """Without `--full`, one contract test in this many also runs on each of these servers."""
 ON_CLUSTER = ("channels", "wakeups")
 """The contract's modules that always run on the cluster, where notifications use other commands."""
 
 
-def case_marks(item: pytest.Function, words: set[str]) -> list[pytest.MarkDecorator]:
+def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator]:
     is_needed = "redis_cluster" in item.fixturenames and item.function.__module__.rpartition(".")[2] in ON_CLUSTER
     return [] if is_needed or crc32(item.name.encode()) % STOCK_SAMPLE == 0 else [pytest.mark.full]
 

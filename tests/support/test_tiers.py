@@ -48,9 +48,8 @@ def test_two(n): ...
 
 
 def test_the_contracts_tiers_name_existing_modules_and_tests() -> None:
-    modules = (*test_contract.IN_MEMORY, *test_contract.ON_SQLITE, *test_contract.SLOW_ON_POSTGRES)
-    assert [name for name in modules if not find_spec(f"rota.testing.contract.{name}")] == []
-    assert [name for names in test_contract.GUARDS.values() for name in names if not hasattr(StoreContract, name)] == []
+    names = [name for constant, names in vars(test_contract).items() if constant.isupper() for name in names]
+    assert [name for name in names if not (hasattr(StoreContract, name) or find_spec(f"rota.testing.contract.{name}"))] == []
 
 
 def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pytest.Config, monkeypatch) -> None:
