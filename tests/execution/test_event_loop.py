@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
 import sys
 import threading
 from collections.abc import Iterator
@@ -232,6 +233,7 @@ def test_async_methods_work_under_trio(memory: Rota) -> None:
     assert trio.run(main) == [State.SUCCEEDED] * 3
 
 
+@pytest.mark.slow
 def test_async_enqueue_works_while_the_interpreter_exits(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path}/jobs.db"
     program = f"""
@@ -245,6 +247,6 @@ async def enqueue():
 threading.Thread(target=lambda: (threading.main_thread().join(), asyncio.run(enqueue()))).start()
 atexit.register(lambda: asyncio.run(enqueue()))
 """
-    ended = warm.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
+    ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True)
     with Rota(url) as app:
         assert (len(app.jobs()), ended.stderr) == (6, "")

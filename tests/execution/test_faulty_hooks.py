@@ -38,6 +38,7 @@ def raising(error: BaseException, after: bool) -> list[Any]:
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+@pytest.mark.slow(unless="run.*(Cancelled|Snooze)|eager.*SystemExit")
 def test_what_an_around_raises_is_reported_and_the_task_function_runs_and_ends_as_it_does(
     here: Rota, error: BaseException, after: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -53,6 +54,7 @@ def test_what_an_around_raises_is_reported_and_the_task_function_runs_and_ends_a
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
+@pytest.mark.slow(unless="run-Cancelled|eager-Generator")
 def test_what_other_hooks_raise_is_reported_and_concerns_no_job(
     here: Rota, error: BaseException, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -182,6 +182,7 @@ def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(m
     assert told == ["a in", "a in", "nothing a a", "a out", "a out", "success"] * 2
 
 
+@pytest.mark.slow
 def test_an_isolated_task_function_is_wrapped_in_its_own_process(caplog: pytest.LogCaptureFixture) -> None:
     with hooked.app as app:
         jobs = [hooked.plain.enqueue(), hooked.coroutine.enqueue()]
@@ -192,6 +193,7 @@ def test_an_isolated_task_function_is_wrapped_in_its_own_process(caplog: pytest.
         assert said.count("the on_start hook execution.hooked_around.broken raised an error") == 2
 
 
+@pytest.mark.slow
 def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reported(caplog: pytest.LogCaptureFixture) -> None:
     def nested(job: CurrentJob) -> None: ...
 

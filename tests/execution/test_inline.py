@@ -90,6 +90,7 @@ def test_inside_a_running_loop_too(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_task_functions_that_use_the_app_themselves_do_not_lock_up(app: Rota) -> None:
     """More drains at once than the app has threads, each of whose bodies needs one in turn."""
 
@@ -125,14 +126,17 @@ def test_a_drain_works_what_its_jobs_enqueue(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-def test_a_drain_takes_all_that_became_due_at_once_in_their_order(clocked: Rota, clock: Clock) -> None:
+def test_a_drain_takes_all_that_became_due_at_once_in_their_order(
+    clocked: Rota, clock: Clock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.execution.inline._BATCH_SIZE", 5)
     ran: list[int] = []
     task = clocked.task(name="t")(ran.append).using(delay=60)
-    task.enqueue_many((number,) for number in range(700))
+    task.enqueue_many((number,) for number in range(12))
     task.using(priority=1).enqueue(-1)
     clock.forward(60)
     clocked.drain()
-    assert ran == [-1, *range(700)]
+    assert ran == [-1, *range(12)]
 
 
 def test_a_job_of_an_unknown_task_fails_with_the_documented_reason(app: Rota) -> None:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
 
+from execution.queue_resource_tasks import isolated_tasks, look
 from rota import Blueprint, ConfigError, ResourceError, Rota
 from tests.execution.test_resources import by_adrain, wait
 from tests.support.patience import PATIENCE
@@ -43,6 +43,7 @@ def noting(app, events, name, *, is_async=False, needs=None, **options):
         ({"exclude_queues": ["gpu", "video"]}, False),
     ],
 )
+@pytest.mark.slow(unless="working|4")
 def test_a_worker_opens_the_resources_of_its_queues(memory, start, options, opens):
     events = []
     noting(memory, events, "model", queues=["gpu", "video"])
@@ -94,6 +95,7 @@ def eagerly(app, enqueue):
 
 @pytest.mark.parametrize("run", [on_worker, on_server, by_drain, by_adrain, eagerly])
 @pytest.mark.parametrize("asks", ["get", "aget", "get on the loop", "get in a thread"])
+@pytest.mark.slow(unless="^get-.*(server|adrain)|on_worker")
 def test_a_job_opens_it_once_and_it_closes_in_order(memory, run, asks):
     events, seen = [], []
     noting(memory, events, "pool")
@@ -219,25 +221,10 @@ def test_invalid_queues_are_refused(memory, options, message):
         noting(memory, [], "model", **options)
 
 
-isolated_tasks = Blueprint()
-opened_in: list[int] = []
-
-
-@isolated_tasks.resource(queues=["gpu"])
-def process_model():
-    opened_in.append(os.getpid())
-    yield "model"
-
-
-@isolated_tasks.task(isolated=True, keep_result=True)
-def look() -> tuple[bool, str]:
-    return os.getpid() in opened_in, process_model.get()
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("queue", ["gpu", "mail"])
-def test_an_isolated_process_opens_the_resources_of_its_jobs_queue(tmp_path, queue):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def test_an_isolated_process_opens_the_resources_of_its_jobs_queue(jobs_db, queue):
+    with Rota(f"sqlite:///{jobs_db}") as app:
         app.include(isolated_tasks)
         job = look.using(queue=queue).enqueue()
         app.drain()

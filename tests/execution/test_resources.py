@@ -17,6 +17,7 @@ import pytest
 
 from rota import ConfigError, ResourceError, Rota, State
 from rota.worker import Worker
+from support import warm
 from tests.support.workers import eventually, working
 
 Enqueue = Callable[[], list[Any]]
@@ -226,12 +227,14 @@ def run_worker(tmp_path: Path, **variables: str) -> tuple[subprocess.CompletedPr
     environment = {**os.environ, "ROTA_URL": url, "RESOURCE_NOTES": str(tmp_path / "notes"), **variables}
     with Rota(url) as app:
         jobs = [app.send("isolated") for _ in range(3)]
-        ended = subprocess.run(
+        ended = warm.run(
             [*command, "--concurrency", "1"], env=environment, cwd=Path(__file__).parents[2], capture_output=True, text=True
         )
         return ended, [job.refresh().status for job in jobs]
 
 
+@pytest.mark.usefixtures("jobs_db")
+@pytest.mark.slow
 def test_an_isolated_process_opens_its_own_resources_once(tmp_path: Path) -> None:
     ended, states = run_worker(tmp_path)
     assert (ended.returncode, states) == (0, [State.SUCCEEDED] * 3), ended.stderr
@@ -241,6 +244,7 @@ def test_an_isolated_process_opens_its_own_resources_once(tmp_path: Path) -> Non
     assert list(by_process.values()) == [["open", "close"], ["open", "job", "job", "job", "close"]]
 
 
+@pytest.mark.usefixtures("jobs_db")
 def test_the_worker_command_exits_with_the_error_of_a_resource(tmp_path: Path) -> None:
     ended, states = run_worker(tmp_path, RESOURCE_FAILS="1")
     assert (ended.returncode, states) == (1, [State.QUEUED] * 3)

@@ -2,30 +2,17 @@
 
 import signal
 import sys
-import time
-from pathlib import Path
 
 import pytest
 
-from rota import Rota
+from execution.signalled_tasks import app, handle
 from rota.execution.isolation.child import StopSignal
 from support.workers import eventually, working
-
-app = Rota("memory://")
-
-
-@app.task(isolated=True, max_attempts=1)
-def handle(path: str) -> None:
-    signal.signal(signal.SIGUSR2, lambda *_: sys.exit())
-    try:
-        Path(path).write_text("started")
-        time.sleep(600)
-    except SystemExit:
-        Path(path).write_text("handled")
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="it has no such signals")
 @pytest.mark.parametrize(("may_succeed", "status"), [(False, "cancelled"), (True, "succeeded")])
+@pytest.mark.slow(unless="cancelled")
 def test_a_job_that_handles_its_signal_and_returns_succeeds_only_if_it_may(may_succeed, status, tmp_path):
     with app, working(app, concurrency=1) as worker:
         worker._children.signal_for = lambda _: StopSignal(signal.SIGUSR2, 60, may_succeed)

@@ -10,45 +10,24 @@ from contextvars import ContextVar
 
 import pytest
 
-from rota import ConfigError, Rota, SoftTimeout, current_job
+from execution.signalled_tasks import app, sleep, sleep_carelessly
+from rota import ConfigError, Rota, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolation.main import _Sender
 from support.workers import eventually, working
 
-app = Rota("memory://")
 
-
-@app.task(isolated=True, soft_timeout=0.05, timeout=60, keep_result=True, max_attempts=1)
-def sleep(seconds: float, then: str) -> str:
-    try:
-        time.sleep(seconds)
-    except SoftTimeout:
-        if then == "raise":
-            raise
-        if then == "hang":
-            time.sleep(600)
-        return "cleaned up"
-    return "slept"
-
-
-@app.task(isolated=True, soft_timeout=0.5)
-def sleep_carelessly() -> None:
-    try:
-        time.sleep(600)
-    except Exception:
-        return
-
-
+@pytest.mark.slow
 def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
     with app, working(app, concurrency=1):
-        caught, raised = sleep.enqueue(600, "return"), sleep.enqueue(600, "raise")
-        hung = sleep.using(timeout=0.3).enqueue(600, "hang")
+        caught, raised = sleep.enqueue("return"), sleep.enqueue("raise")
         assert caught.wait(60).result() == "cleaned up"
         assert "soft timeout after 0.05 s" in raised.wait(60).reason
-        assert "timed out after 0.3 s" in hung.wait(60).reason
         careless = sleep_carelessly.enqueue()
         eventually(lambda: "caught SoftTimeout" in str(careless.logs()))
         assert "caught SoftTimeout" not in str(caught.logs())
+        hung = sleep.using(timeout=0.3).enqueue("hang")
+        assert "timed out after 0.3 s" in hung.wait(60).reason
 
 
 def test_an_alarm_ends_with_its_block():

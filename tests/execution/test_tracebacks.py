@@ -40,14 +40,15 @@ def reported() -> Iterator[list[Any]]:
 
 
 @pytest.fixture
-def shop(tmp_path: Path) -> Iterator[Rota]:
-    failing_tasks.app.url = f"sqlite:///{tmp_path}/jobs.db"
+def shop(jobs_db: Path) -> Iterator[Rota]:
+    failing_tasks.app.url = f"sqlite:///{jobs_db}"
     with failing_tasks.app as app:
         yield app
 
 
 @pytest.mark.parametrize("inline", [False, True], ids=["worker", "drain"])
 @pytest.mark.parametrize(("task", "function"), [("sync", "in_thread"), ("async", "on_loop"), ("isolated", "in_process")])
+@pytest.mark.slow(unless="thread-worker|loop-drain")
 def test_a_failure_shows_its_traceback(
     shop: Rota, task: str, function: str, inline: bool, reported: list[Any], caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import sqlite3
-from collections.abc import Iterator
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -13,22 +12,15 @@ import pytest
 from rota import LeaseLost, NotSupported, Rota, State, current_job
 from rota.model import Progress
 from rota.tasks.current_job import CurrentJob
-from support.effects import Connection, connect, effects, note_effect, prepare, ready, transaction
-from support.postgres_servers import PostgresServer
+from support.effects import Connection, connect, effects, note_effect, prepare, transaction
 
 pytestmark = pytest.mark.all_stores(quick=True)
 
 
 @pytest.fixture
-def store_url(shared_url: str) -> str:
+def store_url(effects_url: str) -> str:
     """Of a store to which a body can have a connection of its own; there is a table for its effects."""
-    return ready(shared_url)
-
-
-@pytest.fixture
-def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.tables() as url:
-        yield ready(url)
+    return effects_url
 
 
 def test_drain_reports_a_job_that_its_task_function_finished(app: Rota, store_url: str) -> None:
@@ -48,6 +40,7 @@ def test_drain_reports_a_job_that_its_task_function_finished(app: Rota, store_ur
     assert app.workers() == []
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_rollback_and_an_error_are_a_failed_attempt(app: Rota, store_url: str) -> None:
     @app.task(name="pay", retry=0, max_attempts=2)
     def pay() -> None:
@@ -61,6 +54,7 @@ def test_a_rollback_and_an_error_are_a_failed_attempt(app: Rota, store_url: str)
     assert (job.refresh().status, effects(store_url)) == (State.FAILED, [])
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_an_error_after_the_commit_is_reported(app: Rota, store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     @app.task(name="pay")
     def pay() -> None:
@@ -75,6 +69,7 @@ def test_an_error_after_the_commit_is_reported(app: Rota, store_url: str, caplog
     assert line.startswith(f"pay failed after it had completed job {job.id} in a committed transaction")
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_hooks_see_the_success(app: Rota, store_url: str) -> None:
     heard: list[object] = []
 
@@ -156,6 +151,7 @@ def test_in_eager_mode_the_task_function_runs_and_nothing_is_recorded(tmp_path: 
         assert "is not a supported connection" in str(wrong.enqueue().reason)
 
 
+@pytest.mark.slow(unless="postgres")
 def test_items_that_are_emitted_in_the_transaction_are_stored_with_the_success(app: Rota, store_url: str) -> None:
     @app.task(name="pay")
     def pay() -> None:
@@ -170,6 +166,7 @@ def test_items_that_are_emitted_in_the_transaction_are_stored_with_the_success(a
     assert (list(job.stream("log")), job.status) == ([(1, 0), (2, 1), (3, 2)], State.SUCCEEDED)
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_task_that_has_swallowed_its_suspension_cannot_finish_its_job(app: Rota, store_url: str) -> None:
     @app.task(name="pay")
     def pay() -> None:

@@ -20,6 +20,7 @@ from mail.sinks import HANG, odd
 from rota import ConfigError, Rota, State
 from rota.mail import Mailer, MessageRefused, read_folder
 from rota.mail.transports.url import Server, parse_transport_url
+from support import warm
 from support.workers import eventually, working
 
 
@@ -60,6 +61,7 @@ def test_an_embedded_worker_waits_for_a_server_that_is_down(mailer: MakeMailer) 
         assert (job.status, job.attempt, len(server.letters)) == (State.SUCCEEDED, 1, 1)
 
 
+@pytest.mark.slow
 def test_messages_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
@@ -70,13 +72,14 @@ def test_messages_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer
         assert [taken.recipients[0] for taken in server.letters] == [f"{number}@example.org" for number in range(20)]
 
 
+@pytest.mark.slow
 def test_a_worker_that_is_killed_in_the_middle_loses_no_message(tmp_path: Path, mailer: MakeMailer) -> None:
     """One letter is on its way in, the other has arrived and is not answered: that one may come twice, and be recognised."""
     url = f"sqlite:///{tmp_path / 'jobs.db'}"
     with Rota(url) as app, odd({"DATA": [HANG]}, hold=threading.Event()) as server:
         mine = mailer(server.url, app=app)
         first, second = (mine.deliver_later(letter(f"{name}@example.org")) for name in ("ada", "bo"))
-        worker = subprocess.Popen([sys.executable, str(Path(__file__).with_name("mail_worker.py")), url, server.url])
+        worker = warm.Popen([sys.executable, str(Path(__file__).with_name("mail_worker.py")), url, server.url])
         try:
             assert server.holding.acquire(timeout=30)
             eventually(lambda: server.commands.count("DATA") == 2)
@@ -247,6 +250,7 @@ def test_what_is_refused_reports_that_from_a_coroutine_too(app: Rota, mailer: Ma
 
 
 @pytest.mark.parametrize("sender", [None, "shop@example.org"])
+@pytest.mark.slow
 def test_what_mail_needs_and_is_not_installed_is_named(sender: str | None) -> None:
     program = f"""
 import sys
@@ -263,6 +267,7 @@ except DriverMissing as error:
     assert said == "mail needs email-validator: pip install 'rota[mail]'\n"
 
 
+@pytest.mark.slow
 def test_importing_rota_loads_nothing_of_mail_and_the_console_no_smtp() -> None:
     def loaded(code: str) -> set[str]:
         program = f"{code}\nimport sys\nprint(*sys.modules)"

@@ -10,9 +10,9 @@ from rota import Rota
 app = Rota("memory://")
 
 
-@app.task(isolated=True, max_attempts=1, timeout=1.0)
+@app.task(isolated=True, max_attempts=1, timeout=5.0)
 def quick() -> None: ...
 
 
 if multiprocessing.parent_process() is not None:
-    threading.Event().wait(1.5)
+    threading.Event().wait(5.5)

@@ -69,7 +69,7 @@ def rescue_all(app: Rota) -> list[str]:
 @contextmanager
 def working(app: Rota, **options: Any) -> Iterator[Worker]:
     """A worker that runs the app's jobs until the end of the block."""
-    worker = Worker(app, **({"poll": 1.0, "shutdown_timeout": 5.0} | options))
+    worker = Worker(app, **({"poll": 1.0, "shutdown_timeout": PATIENCE / 2} | options))
     worker.start()
     try:
         yield worker

@@ -10,6 +10,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("approvals", [("refund", "voucher"), ("voucher", "refund")], ids="-".join)
+@pytest.mark.full(unless="^voucher")
 def test_parallel_tools_beside_two_approvals_each_act_once(memory, approvals):
     from pydantic_ai import Agent  # the quick tier collects this file without it
     from pydantic_ai.messages import ModelResponse, TextPart, ToolCallPart

@@ -9,7 +9,7 @@ from rota.execution.steps import branches
 from support.patience import PATIENCE
 
 
-def test_a_step_beside_a_wait_is_bounded_only_by_the_timeout(tmp_path, monkeypatch):
+def test_a_step_beside_a_wait_is_bounded_only_by_the_timeout(jobs_db, monkeypatch):
     monkeypatch.setattr(branches, "_MAX_LINGER", 0.05)  # applies only to a task without a timeout
     calls = []
 
@@ -18,7 +18,7 @@ def test_a_step_beside_a_wait_is_bounded_only_by_the_timeout(tmp_path, monkeypat
         await asyncio.sleep(0.3)
         calls.append("ended")
 
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+    with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.task(timeout=PATIENCE)
         async def publish() -> None:

@@ -131,6 +131,7 @@ def test_a_short_sleep_wins_against_a_running_step(store_url, effects):
 
 
 @pytest.mark.parametrize(("signal_after", "winner"), [(1, "approval"), (3, "short")])
+@pytest.mark.slow(unless="approval")
 def test_of_waits_that_one_run_finds_over_the_earliest_wins(app, clock, caplog, signal_after, winner):
     @app.task(keep_result=True)
     async def order() -> str:
@@ -162,6 +163,7 @@ def test_a_suspension_that_is_taken_for_the_end_of_a_sleep_begins_no_other(app, 
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="redis")
 def test_the_job_wakes_for_each_gather_and_sleep_and_reads_a_generator_once(app, effects):
     @app.task(keep_result=True)
     def square(n: int) -> int:
@@ -333,7 +335,7 @@ def test_a_task_that_a_sibling_creates_has_not_caught_an_error_that_waits_for_it
 
 def test_a_step_that_a_task_group_cancels_after_its_function_has_returned_is_saved(memory, caplog):
     caplog.set_level("CRITICAL", "rota")  # logging the failure would give the save time
-    jobs = [Together() for _ in range(30)]  # its save races the end of the run
+    jobs = [Together() for _ in range(10)]  # its save races the end of the run
 
     @memory.task(retry=0, max_attempts=2)
     async def order(number: int) -> None:

@@ -19,9 +19,11 @@ from rota.execution.steps import blocking, run
 from rota.execution.steps.replay import Replay
 from rota.model.control import Suspend
 from rota.testing import Clock, drain_through, rehearse
+from support.workers import eventually
 
 READ = 0.15
 SHARED = ThreadPoolExecutor(4)
+BLOCKED = threading.Semaphore(0)
 
 
 @pytest.fixture
@@ -38,6 +40,13 @@ def drain(request, app):
 
 def warnings(job):
     return [step.error for step in job.steps() if step.kind == "warning"]
+
+
+def started(*call):
+    """Submit a call, and wait until a thread has it. Before that, it is a branch only of a task that waits for it."""
+    future = SHARED.submit(*call)
+    eventually(lambda: future.running() or future.done())
+    return future
 
 
 def in_executor():
@@ -74,6 +83,7 @@ READS = {
 
 
 @pytest.mark.parametrize("read", READS)
+@pytest.mark.slow(unless="asyncio-(as_completed|lock)|uvloop-gather")
 def test_work_with_reads_around_its_steps_wins_against_a_deadline(app, drain, read):
     async def work():
         await READS[read]()
@@ -156,6 +166,7 @@ def check_suspends_when_all_wait(job, drain, shipped):
 
 
 @pytest.mark.parametrize("join", JOINS)
+@pytest.mark.slow(unless="asyncio-(async|as_|shield|anyio h)")
 def test_coroutines_suspend_once_they_all_wait(app, drain, join):
     shipped = []
 
@@ -195,7 +206,7 @@ def with_threads(*calls):
 
 
 def first_in_the_thread_itself(first, *others):
-    futures = [SHARED.submit(call) for call in others]
+    futures = [started(call) for call in others]
     first()
     wait(futures)
 
@@ -223,6 +234,7 @@ THREAD_JOINS = {
 
 
 @pytest.mark.parametrize("join", THREAD_JOINS)
+@pytest.mark.slow(unless="nested|with|join|asgiref")
 def test_threads_suspend_once_they_all_wait(app, join):
     shipped = []
 
@@ -269,14 +281,15 @@ class Shipper(threading.Thread):
 
 STARTS = {
     "thread": lambda job, shipped: Shipper(job, shipped).start(),
-    "method": lambda job, shipped: SHARED.submit(Shipper(job, shipped).run),
-    "context": lambda _, shipped: SHARED.submit(
+    "method": lambda job, shipped: started(Shipper(job, shipped).run),
+    "context": lambda _, shipped: started(
         copy_context().run, lambda: (time.sleep(2 * READ), current_job().step("ship", shipped.append, 1))
     ),
 }
 
 
 @pytest.mark.parametrize("start", STARTS)
+@pytest.mark.slow(unless="method")
 def test_a_thread_that_was_given_the_job_is_a_branch_although_nothing_waits_for_it(app, start):
     shipped = []
 
@@ -346,16 +359,20 @@ async def watch_in_thread():
 
 
 def block(over):
-    over.wait()
+    BLOCKED.release(), over.wait()
 
 
 @pytest.mark.parametrize(("branch", "stands_in"), [(watch, watch), (watch_in_thread, block)])
 def test_a_branch_that_stays_busy_is_named_when_the_job_suspends(app, monkeypatch, branch, stands_in):
     monkeypatch.setattr(run, "_BUSY_SECONDS", 0.5)
 
+    async def paid():
+        assert branch is watch or await asyncio.to_thread(BLOCKED.acquire, timeout=30)
+        await current_job().areceive("paid")
+
     @app.task
     async def order() -> None:
-        await in_task_group(branch, lambda: current_job().areceive("paid"))
+        await in_task_group(branch, paid)
 
     job = order.enqueue()
     app.drain()
@@ -379,14 +396,14 @@ def test_a_wait_that_cannot_be_held_names_the_branch_that_it_cuts_off(app):
     assert ["in watch: call 'blocks the loop' outside transactions" in each for each in warnings(job)] == [True]
 
 
-def test_a_shutdown_releases_a_job_whose_branch_is_busy(tmp_path):
+def test_a_shutdown_releases_a_job_whose_branch_is_busy(jobs_db):
     reading, over = threading.Event(), threading.Event()
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+    with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.task
         def order() -> None:
             job = current_job()
-            working = SHARED.submit(lambda: (job.step("reserve", print), reading.set(), over.wait()))
+            working = started(lambda: (job.step("reserve", print), reading.set(), over.wait()))
             job.sleep("deadline", "1d")
             working.result()
 
@@ -450,9 +467,11 @@ async def by_gather(*calls):
 
 @pytest.mark.parametrize("join", [by_wait, by_gather])
 @pytest.mark.parametrize("cause", ["suspension", "cancellation"])
+@pytest.mark.slow(unless="uvloop.*by_wait")
 def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, caplog, join, cause):
     went_on = []
-    gc.collect()  # asyncio reports the tasks of earlier tests now
+    if cause == "suspension":
+        gc.collect()  # asyncio reports the tasks of earlier tests now
     caplog.clear()
 
     async def race():

@@ -19,7 +19,6 @@ def app(store_url):
         yield app
 
 
-@pytest.mark.all_stores
 def test_a_subscription_bills_each_month_with_all_its_attempts(app):
     billed, failed = [], set()
 

@@ -148,6 +148,7 @@ def result_of(app: Rota, function: Function, /, *args: Any, **kwargs: Any) -> An
 
 
 @pytest.mark.parametrize("shape", SHAPES)
+@pytest.mark.slow(unless="until|to_sync|around sync|task|others|unpacks|format|object|cache")
 def test_a_decorated_function_runs_in_a_worker(app: Rota, shape: str) -> None:
     task = app.task(keep_result=True, max_attempts=1)(SHAPES[shape])
     with working(app):

@@ -157,11 +157,11 @@ def test_the_async_forms_build_the_same_graph(app):
     assert asyncio.run(main()) == (25, 9)
 
 
-def test_a_graph_joins_the_callers_transaction(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/shop.db") as app:
+def test_a_graph_joins_the_callers_transaction(shop_db):
+    with Rota(f"sqlite:///{shop_db}") as app:
         app.migrate()
         square = declare_square(app)
-        shop = sqlite3.connect(tmp_path / "shop.db")
+        shop = sqlite3.connect(shop_db)
         for end in (shop.rollback, shop.commit):
             shop.execute("begin")
             with app.within(shop), app.together():

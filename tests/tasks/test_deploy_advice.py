@@ -122,6 +122,7 @@ job_tasks = {}
         step_becomes_a_sleep,
     ],
 )
+@pytest.mark.slow(unless="branch|long|type|gathered|sleep")
 def test_a_plain_retry_after_a_rollback_repeats_nothing(change):
     effects.clear()
     with Rota("memory://", clock=Clock(), strict_steps="arguments") as app:

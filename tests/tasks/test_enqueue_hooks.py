@@ -68,17 +68,17 @@ def test_metadata_is_stored_and_kept_for_retries(app):
     assert seen == [METADATA] * 6
 
 
-def test_the_hook_runs_for_jobs_in_the_callers_transaction(tmp_path):
-    with closing(Rota(f"sqlite:///{tmp_path}/shop.db")) as app:
+def test_the_hook_runs_for_jobs_in_the_callers_transaction(shop_db):
+    with closing(Rota(f"sqlite:///{shop_db}")) as app:
         app.migrate()
         work, calls, seen = instrumented(app)
-        with closing(sqlite3.connect(tmp_path / "shop.db")) as shop, shop:
+        with closing(sqlite3.connect(shop_db)) as shop, shop:
             work.using(connection=shop).enqueue(1)
             with app.within(shop):
                 work.enqueue_many([(2,)])
 
         async def enqueue():
-            async with aiosqlite.connect(tmp_path / "shop.db") as shop:
+            async with aiosqlite.connect(shop_db) as shop:
                 await work.using(connection=shop).aenqueue(3)
                 await work.using(connection=shop).aenqueue_many([(4,)])
                 await shop.commit()

@@ -186,6 +186,7 @@ def test_both_options_join_the_callers_transaction(shared_url: str, request: pyt
         assert shop.ran == [5]
 
 
+@pytest.mark.slow(unless="redis-sqlite")
 def test_both_options_survive_a_move(urls: tuple[str, str], clock: Clock) -> None:
     source, target = (Shop(url, clock=clock) for url in urls)
     with source.app, target.app:

@@ -28,6 +28,7 @@ def app(store_url, clock):
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)  # the other stores run one insert at a time
+@pytest.mark.slow
 def test_a_producer_that_saw_a_lasting_key_expired_loses_it_to_a_faster_one(app, store_url, clock, monkeypatch):
     app.task(name="remind")(lambda: None)
     remind = app.named("remind").using(key="ada", key_until=60)
@@ -57,6 +58,7 @@ def test_a_producer_that_saw_a_lasting_key_expired_loses_it_to_a_faster_one(app,
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("keep_failed", [0, 30])
+@pytest.mark.slow(unless="postgres-0|redis-30")
 def test_a_task_s_own_keep_failed_spares_the_job_that_halts_a_sequence(app, clock, keep_failed):
     ran = []
 
@@ -82,6 +84,8 @@ def test_a_task_s_own_keep_failed_spares_the_job_that_halts_a_sequence(app, cloc
 @pytest.mark.parametrize("how", ["schedule", "save_schedule"])
 @pytest.mark.parametrize("minute", [(8, 30), (9, 30)], ids=["before the run", "after the run"])
 @pytest.mark.parametrize(("begins", "resumes"), [((2030, 7, 2), (2030, 12, 10)), ((2030, 12, 3), (2031, 7, 8))])
+@pytest.mark.slow(unless="resumes0-after")
+@pytest.mark.full(unless="sqlite|resumes0-after")
 def test_an_interval_in_a_zone_resumes_at_its_local_hour_in_another_season(app, clock, how, minute, begins, resumes):
     runs, start, due = [], datetime(*begins, 9, tzinfo=BERLIN), datetime(*resumes, 9, tzinfo=BERLIN)
     task = app.task(name="report")(lambda: runs.append(current_job().scheduled_at))
@@ -97,6 +101,8 @@ def test_an_interval_in_a_zone_resumes_at_its_local_hour_in_another_season(app, 
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("steps", [1, 2, 3])
+@pytest.mark.slow(unless="2")
+@pytest.mark.full(unless="sqlite|2")
 def test_an_interrupted_bulk_retry_resumes_with_the_rest_of_a_sequence_in_order(app, clock, monkeypatch, steps):
     for module in (bulk, jobs):
         monkeypatch.setattr(module, "BATCH_SIZE", 2)

@@ -38,6 +38,7 @@ def freeze(request):
 
 
 @pytest.mark.parametrize("used_before", [False, True])
+@pytest.mark.slow(unless="machine-False")
 def test_dates_are_stored_while_the_clock_is_frozen(memory, freeze, used_before):
     @memory.task(keep_result=True)
     def bill(invoice: Invoice, days: dict[date, int], either: date | datetime | int, at: datetime) -> Invoice:

@@ -15,8 +15,8 @@ from rota.model import AttemptRow
 
 
 @pytest.fixture
-def handles(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db", job_logs="all") as app:
+def handles(jobs_db):
+    with Rota(f"sqlite:///{jobs_db}", job_logs="all") as app:
 
         @app.task(name="load", max_attempts=1)
         def load(rows: int):
@@ -35,6 +35,7 @@ def returning(value):
 
 
 @pytest.mark.parametrize("annotated", ["not", "loosely", "exactly"])
+@pytest.mark.slow(unless="not")
 def test_a_route_returns_what_a_handle_returns(handles, annotated):
     _, failed, follower = handles
     values = {

@@ -11,7 +11,7 @@ import pytest
 from rota import ConfigError, Limit, Rota
 from rota.rules.limit_partitions import Partition
 from rota.rules.limit_sizes import Concurrency, Rate
-from rota.tasks.limits import _MAX_KEY_ERRORS, LimitRegistry
+from rota.tasks.limits import LimitRegistry
 from rota.tasks.task import Task
 
 MINUTE = 60_000_000
@@ -158,9 +158,10 @@ def test_a_job_without_a_usable_key_is_remembered_for_its_claim(here: Rota) -> N
     assert "the key of limit 'concurrency of build by tenant' raised KeyError" in str(limit_registry(here).key_errors.pop("id"))
 
 
-def test_only_so_many_jobs_without_a_key_are_remembered(here: Rota) -> None:
+def test_only_so_many_jobs_without_a_key_are_remembered(here: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.tasks.limits._MAX_KEY_ERRORS", 10)
     declared(here, concurrency=Limit(2, key=lambda tenant: object()))
-    for number in range(_MAX_KEY_ERRORS + 5):
+    for number in range(15):
         limit_registry(here).instances(f"{number}", "build", '{"tenant":"b"}')
-    assert len(limit_registry(here).key_errors) == _MAX_KEY_ERRORS
-    assert f"{_MAX_KEY_ERRORS + 4}" in limit_registry(here).key_errors
+    assert len(limit_registry(here).key_errors) == 10
+    assert "14" in limit_registry(here).key_errors

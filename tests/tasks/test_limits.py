@@ -15,6 +15,7 @@ pytestmark = pytest.mark.all_stores(quick=True)
 MINUTE = 60.0
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_drain_starts_one_job_of_a_rate_and_holds_the_others_until_the_clock_moves(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="10/m")
     def call(number: int) -> None: ...
@@ -30,18 +31,20 @@ def test_a_drain_starts_one_job_of_a_rate_and_holds_the_others_until_the_clock_m
     assert [event.id for event in clocked.drain()] == [jobs[2].id]
 
 
-def test_ten_a_minute_drain_in_a_minute_however_often_one_looks(clocked: Rota, clock: Clock) -> None:
+@pytest.mark.slow(unless="redis")
+def test_ten_a_minute_start_six_seconds_apart_however_often_one_looks(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="10/m")
     def call() -> None: ...
 
-    call.enqueue_many([()] * 10)
+    call.enqueue_many([()] * 3)
     starts = []
-    for second in range(61):
+    for second in range(14):
         starts += [second] * len(clocked.drain())
         clock.forward(1)
-    assert starts == list(range(0, 60, 6))
+    assert starts == [0, 6, 12]
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_chosen_time_counts_for_a_rate(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m")
     def call() -> None: ...
@@ -52,6 +55,7 @@ def test_a_chosen_time_counts_for_a_rate(clocked: Rota, clock: Clock) -> None:
     assert clocked.run_one(now=clock.now + timedelta(seconds=60)) is not None
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_waiting_for_a_rate_costs_no_attempt(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m", max_attempts=1)
     def call() -> None: ...
@@ -64,6 +68,7 @@ def test_waiting_for_a_rate_costs_no_attempt(clocked: Rota, clock: Clock) -> Non
 
 
 @pytest.mark.parametrize("signal", [Retry(0), Snooze(0.1)])
+@pytest.mark.slow(unless="sqlite-signal0|redis-signal1")
 def test_each_further_run_is_one_more_start(clocked: Rota, clock: Clock, signal: Exception) -> None:
     left = [signal]
 
@@ -81,6 +86,7 @@ def test_each_further_run_is_one_more_start(clocked: Rota, clock: Clock, signal:
     assert [event.kind for event in clocked.drain()] == [EventKind.SUCCEEDED]
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_drain_runs_all_jobs_of_a_limit_one_after_the_other(clocked: Rota) -> None:
     @clocked.task(name="build", concurrency=1)
     def build(number: int) -> None: ...
@@ -90,6 +96,7 @@ def test_a_drain_runs_all_jobs_of_a_limit_one_after_the_other(clocked: Rota) -> 
     assert [(room.running, room.held) for room in clocked.limits()] == [(0, 0)]
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_job_is_held_while_others_fill_the_partition_and_starts_when_one_ends(clocked: Rota) -> None:
     @clocked.task(name="build", concurrency=2)
     def build() -> None: ...
@@ -105,6 +112,7 @@ def test_a_job_is_held_while_others_fill_the_partition_and_starts_when_one_ends(
     assert states(held) == ["succeeded"]
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_permit_of_a_lost_worker_is_free_when_its_lease_ran_out(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="build", concurrency=1)
     def build() -> None: ...
@@ -117,6 +125,7 @@ def test_a_permit_of_a_lost_worker_is_free_when_its_lease_ran_out(clocked: Rota,
     assert jobs[0].refresh().attempt == 2
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_nested_drain_counts_the_job_that_runs_it(clocked: Rota) -> None:
     inner: list[int] = []
 
@@ -129,6 +138,7 @@ def test_a_nested_drain_counts_the_job_that_runs_it(clocked: Rota) -> None:
     assert inner == [0, 0]
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_the_next_permit_goes_by_priority_and_then_by_age_over_held_and_queued_jobs(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m")
     def call() -> None: ...
@@ -145,6 +155,7 @@ def test_the_next_permit_goes_by_priority_and_then_by_age_over_held_and_queued_j
     assert states(first) == ["succeeded"]
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_of_jobs_held_on_several_queues_the_larger_priority_is_first(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="1/m")
     def call() -> None: ...
@@ -165,6 +176,7 @@ def test_of_jobs_held_on_several_queues_the_larger_priority_is_first(clocked: Ro
     assert [id for id in order if id != free.id] == [high.id, low.id]
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_queue_whose_jobs_were_all_held_is_worked_on_without_being_named(clocked: Rota, clock: Clock) -> None:
     clocked.task(name="call", rate="1/m", queue="far away")(lambda: None)
     for _ in range(2):

@@ -38,6 +38,7 @@ def inverse_of(app):
 
 
 @pytest.mark.all_stores
+@pytest.mark.slow
 def test_results_keep_their_order_across_windows_and_are_read_in_bulk(app, monkeypatch):
     inverse, reads, rows = inverse_of(app), [], app._client.rows
     monkeypatch.setattr(app._client, "rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
@@ -181,6 +182,7 @@ def test_what_would_give_wrong_results_is_refused(app):
         inverse_of(app).using(key="one").map([1, 2])
 
 
+@pytest.mark.slow
 def test_a_map_that_is_dropped_or_has_no_worker_says_so(app, caplog, monkeypatch):
     inverse = inverse_of(app)
     inverse.map([1])
@@ -255,8 +257,8 @@ def test_an_unknown_table_is_refused_because_it_iterates_over_its_columns(app):
         inverse_of(app).map(frame)
 
 
-def test_a_connection_scope_is_refused(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db")) as connection:
+def test_a_connection_scope_is_refused(jobs_db):
+    with Rota(f"sqlite:///{jobs_db}") as app, closing(sqlite3.connect(jobs_db)) as connection:
         inverse = inverse_of(app)
         with app.within(connection), pytest.raises(ConfigError, match="never end"):
             inverse.map([1])

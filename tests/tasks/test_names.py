@@ -20,6 +20,7 @@ def python(folder: Path, *args: str) -> tuple[str, str]:
     return done.stdout, done.stderr
 
 
+@pytest.mark.slow
 def test_a_script_in_a_package_warns_once_and_the_advice_works(tmp_path: Path) -> None:
     (tmp_path / "shop").mkdir()
     (tmp_path / "shop/__init__.py").touch()
@@ -29,12 +30,14 @@ def test_a_script_in_a_package_warns_once_and_the_advice_works(tmp_path: Path) -
     assert python(tmp_path, "-m", "shop.app") == ("shop.app.f\n", "")
 
 
+@pytest.mark.slow
 def test_a_process_that_a_script_spawns_has_the_same_names(tmp_path: Path) -> None:
     spawn = "import multiprocessing\nif __name__ == '__main__':\n    multiprocessing.get_context('spawn').Process().start()\n"
     (tmp_path / "app.py").write_text(SCRIPT + spawn)
     assert python(tmp_path, "app.py") == ("app.f\napp.f\n", "")
 
 
+@pytest.mark.slow
 def test_a_script_may_also_be_imported_by_its_app(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text("from rota import Rota\napp = Rota('memory://')\nimport tasks\n")
     (tmp_path / "tasks.py").write_text(

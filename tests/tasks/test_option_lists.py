@@ -76,8 +76,8 @@ def test_the_assertions_compare_every_option(memory, name):
         assert_enqueued(other.using(**options), 1)
 
 
-def test_rota_send_makes_a_job_wait(tmp_path):
-    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
+def test_rota_send_makes_a_job_wait(jobs_db):
+    with Rota(f"sqlite:///{jobs_db}") as app:
         parent = app.send("parent")
         options = ["--after", parent.id, "--when", "ended", "--sequence", "s", "--key", "k", "--key-until", "started"]
         result = CliRunner().invoke(send, ["task", "--url", app.url, *options])

@@ -158,8 +158,9 @@ def test_a_job_that_is_enqueued_by_a_task_function_carries_it_on(app: Rota) -> N
     assert seen == [("acme", "none")]
 
 
-def test_a_task_function_in_a_process_of_its_own_sees_it(tmp_path: Path) -> None:
-    propagation_tasks.app.url = f"sqlite:///{tmp_path / 'jobs.db'}"
+@pytest.mark.slow
+def test_a_task_function_in_a_process_of_its_own_sees_it(jobs_db: Path) -> None:
+    propagation_tasks.app.url = f"sqlite:///{jobs_db}"
 
     def enqueue() -> str:
         propagation_tasks.tenant.set("acme")
@@ -181,11 +182,11 @@ def test_in_eager_mode_it_is_the_same(tmp_path: Path) -> None:
     assert seen == [("acme", "none")] * 2
 
 
-def test_it_goes_along_within_a_transaction_of_the_callers_own(tmp_path: Path) -> None:
-    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}", context=[tenant]) as app:
+def test_it_goes_along_within_a_transaction_of_the_callers_own(jobs_db: Path) -> None:
+    with Rota(f"sqlite:///{jobs_db}", context=[tenant]) as app:
         seen = seen_by(app)
         app.store.open()
-        own = sqlite3.connect(tmp_path / "jobs.db")
+        own = sqlite3.connect(jobs_db)
         with setting(tenant="acme"), own:
             app.tasks["plain"].using(connection=own).enqueue()
         own.close()

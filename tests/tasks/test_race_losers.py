@@ -109,6 +109,7 @@ WAITS = {
 
 @pytest.mark.parametrize("first_timeout", [None, "2h"])
 @pytest.mark.parametrize("kind", WAITS)
+@pytest.mark.slow(unless="any-None|signal-2h")
 def test_a_wait_right_after_a_cancelled_one_has_its_own_deadline(app, kind, first_timeout):
     @app.task(keep_result=True)
     async def ask() -> float:

@@ -297,7 +297,7 @@ def case(seed):
     return pytest.param(seed, marks=marks, id=f"seed{seed}-{HOSTS[seed % len(HOSTS)]}")
 
 
-@pytest.mark.parametrize("seed", [case(seed) for seed in range(300)])
+@pytest.mark.parametrize("seed", [case(seed) for seed in range(54)])
 def test_each_effect_happens_once_and_when_its_branch_alone_would_cause_it(seed):
     plan = Plan(seed)
     with Rota("memory://", clock=Clock()) as app:

@@ -9,8 +9,9 @@ import random
 import sqlite3
 import time
 from collections import Counter
-from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, as_completed, wait
+from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
 from contextlib import nullcontext
+from functools import partial
 
 import msgspec
 import pydantic
@@ -22,6 +23,7 @@ from rota import current_job
 from rota.execution.steps import run
 from rota.execution.steps.replay import Replay
 from rota.testing import replay_after_each_step
+from worker.racing_threads import race
 
 ERRORS = {
     "pydantic": lambda: pydantic.TypeAdapter(int).validate_python("ten"),
@@ -32,7 +34,18 @@ ERRORS = {
     "sqlite": lambda: sqlite3.Cursor(None),
 }
 CLAUSES = (pydantic.ValidationError, json.JSONDecodeError, msgspec.ValidationError, UnicodeError, OSError, Exception)
-KINDS = ["race", "hedge", "order", "semaphore", "jittered semaphore", "error", "flaky", "pool race", "pool order", "pool flaky"]
+KINDS = [
+    "race",
+    "hedge",
+    "order",
+    "semaphore",
+    "jittered semaphore",
+    "error",
+    "flaky",
+    "thread race",
+    "pool order",
+    "pool flaky",
+]
 PROGRAMS = st.lists(st.tuples(st.sampled_from([*KINDS, "sleep", "crash"]), st.integers(2, 4)), min_size=1, max_size=4)
 
 
@@ -119,15 +132,15 @@ def decide_in_threads(world, kind, names):
     job = current_job()
 
     def leg(each, fails=False):
-        if kind == "pool race":
+        if kind == "thread race":
             time.sleep(world.delay())
         job.step(each, world.call, each, fails)
         return job.step(f"{each} more", world.call, f"{each} more")
 
-    with ThreadPoolExecutor(len(names) if kind == "pool race" else 2) as pool:
+    if kind == "thread race":
+        return race(*(partial(leg, each) for each in names))
+    with ThreadPoolExecutor(2) as pool:
         futures = [pool.submit(leg, each, kind == "pool flaky" and n % 2 == 0) for n, each in enumerate(names)]
-        if kind == "pool race":
-            return next(as_completed(futures)).result()
         if kind == "pool flaky":
             wait(futures)
             return [future.result() for future in futures]
@@ -135,8 +148,9 @@ def decide_in_threads(world, kind, names):
     return [future.result() for future in futures]
 
 
-@pytest.mark.parametrize("examples", [12, pytest.param(60, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
-def test_a_job_with_concurrent_steps_decides_as_it_did_or_fails(memory, monkeypatch, examples):
+@pytest.mark.parametrize("examples", [20, pytest.param(60, marks=[pytest.mark.full, pytest.mark.timeout(600)])])
+@pytest.mark.slow
+def test_a_job_with_concurrent_steps_decides_as_it_did_or_fails(memory, monkeypatch, patient_handover, examples):
     current = {}
 
     @memory.task(keep_result=True, retry=0, max_attempts=10, strict_steps=True)
@@ -160,8 +174,8 @@ def test_a_job_with_concurrent_steps_decides_as_it_did_or_fails(memory, monkeypa
     def check(statements, seed, always):
         # A semaphore may be acquired in another order, and a slow replay may start a hedge that the task then awaits.
         may_fail = any(kind == "jittered semaphore" or (kind == "hedge" and width % 2 == 0) for kind, width in statements)
-        monkeypatch.setattr(Replay, "timeout", 0.3 if may_fail else 10)
-        monkeypatch.setattr(run, "_BUSY_SECONDS", 0.3 if may_fail else 60)
+        monkeypatch.setattr(Replay, "timeout", 3 if may_fail else 10)
+        monkeypatch.setattr(run, "_BUSY_SECONDS", 3 if may_fail else 60)
         current.update(world=(world := World(seed)), program=statements)
         job = program.enqueue()
         with replay_after_each_step(memory) if always else nullcontext():

@@ -204,8 +204,9 @@ def without_loop(coroutine):
     raise AssertionError("it awaits something")
 
 
-@pytest.mark.parametrize("examples", [25, pytest.param(120, marks=[pytest.mark.slow, pytest.mark.timeout(600)])])
-@pytest.mark.full(unless="-25|sqlite")
+@pytest.mark.parametrize("examples", [12, pytest.param(60, marks=pytest.mark.timeout(600))])
+@pytest.mark.full(unless="-12|sqlite")
+@pytest.mark.slow
 def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
     current = {}
 

@@ -88,6 +88,8 @@ def test_a_manual_retry_keeps_the_timeouts_that_were_caught(approvals):
 @pytest.mark.all_stores
 @pytest.mark.parametrize("keep", [False, True])
 @pytest.mark.parametrize("cause", ["timeout", "misfit"])
+@pytest.mark.slow(unless="timeout-False|misfit-True")
+@pytest.mark.full(unless="sqlite|timeout-True")
 def test_a_repeated_wait_that_failed_the_job_begins_anew(approvals, cause, keep):
     app, job = approvals.app, approvals.enqueue(1)
     drain_through(app, hours=30)
@@ -106,6 +108,8 @@ def test_a_repeated_wait_that_failed_the_job_begins_anew(approvals, cause, keep)
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize(("hours", "step", "day"), [(1, "ask", 0), (60, "ask", 0), (60, "remind 0", 1)])
+@pytest.mark.slow(unless="60-ask")
+@pytest.mark.full(unless="sqlite|remind")
 def test_a_retry_from_a_step_keeps_signals_if_asked(approvals, hours, step, day):
     app, job = approvals.app, approvals.enqueue()
     drain_through(app, hours=hours)
@@ -126,6 +130,7 @@ def test_a_retry_from_a_step_keeps_signals_if_asked(approvals, hours, step, day)
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("keep", [False, True])
+@pytest.mark.slow(unless="True")
 def test_a_late_signal_goes_with_the_waits_before_it(approvals, keep):
     app, job = approvals.app, approvals.enqueue()
     approvals.during["remind 0"] = lambda: (job.signal("approval", 7), fail())
@@ -147,6 +152,7 @@ def test_only_signals_that_fitted_are_kept(approvals, value):
     assert (job.refresh().status, job.steps()[-1].pending) == ("scheduled", True)
 
 
+@pytest.mark.slow
 def test_a_signal_after_more_than_ten_timeouts_is_received_and_kept(approvals):
     app, job = approvals.app, approvals.enqueue(15)
     drain_through(app, days=11, hours=12)

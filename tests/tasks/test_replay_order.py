@@ -3,7 +3,7 @@
 import asyncio
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor, as_completed, wait
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
 
@@ -13,6 +13,7 @@ from rota import JobFailed, NotSupported, Rota, Snooze, current_job
 from rota.execution.steps.replay import Replay
 from rota.testing import Clock, drain_through, replay_after_each_step
 from support.workers import eventually, working
+from worker.racing_threads import race
 
 
 @pytest.fixture
@@ -133,7 +134,7 @@ def test_a_race_beside_a_retried_step_does_not_succeed_with_another_winner(timed
     assert "skipped the saved step 'winner'" in job.reason
 
 
-def test_a_race_in_threads_keeps_its_winner(timed):
+def test_a_race_in_threads_keeps_its_winner(timed, patient_handover):
     won = threading.Event()
 
     @timed.task(keep_result=True, strict_steps=True)
@@ -142,11 +143,12 @@ def test_a_race_in_threads_keeps_its_winner(timed):
 
         def fast() -> str:
             time.sleep(0.05)
-            return job.step("fast", str, "fast")
-
-        with ThreadPoolExecutor(2) as pool:
-            winner = next(as_completed([pool.submit(job.step, "slow", lambda: str(won.wait(30))), pool.submit(fast)])).result()
+            result = job.step("fast", str, "fast")
             won.set()
+            time.sleep(0.05)  # the other step must not return meanwhile
+            return result
+
+        winner = race(lambda: job.step("slow", lambda: str(won.wait(30))), fast)
         job.sleep("wait", 60)
         return winner
 
@@ -207,11 +209,11 @@ def test_concurrent_steps_share_one_thread(memory):
             await current_job().astep(f"page {n}", int)
             peak.append(threading.active_count())
 
-        await asyncio.gather(*map(page, range(200)))
+        await asyncio.gather(*map(page, range(40)))
 
     crawl.enqueue()
     memory.drain()
-    assert (len(peak), max(peak) - before <= 5) == (200, True)
+    assert (len(peak), max(peak) - before <= 5) == (40, True)
 
 
 def test_an_unread_future_is_no_caught_error(timed):
@@ -347,9 +349,14 @@ def test_a_step_that_is_not_cancelled_again_fails_the_job(timed, impatient):
     @timed.task
     async def order() -> None:
         job = current_job()
+
+        async def ship() -> None:
+            limit.reschedule(0)
+            await asyncio.sleep(30)
+
         with suppress(Exception):
-            async with asyncio.timeout(None if is_replay() else 0.05):
-                await job.astep("ship", asyncio.sleep, 30)
+            async with asyncio.timeout(None) as limit:
+                await job.astep("ship", ship)
         await job.asleep("wait", 60)
 
     assert "this run does not cancel it" in finish(timed, order.enqueue()).reason
@@ -412,9 +419,9 @@ class NewPage:
 @pytest.mark.parametrize(
     ("keep", "language", "status"), [(0, "en", "succeeded"), (60, "en", "succeeded"), (60, "de", "failed")]
 )
-def test_a_gather_survives_a_new_field_with_its_default(tmp_path, keep, language, status):
+def test_a_gather_survives_a_new_field_with_its_default(jobs_db, keep, language, status):
     def release(kind, *extra):
-        app = Rota(f"sqlite:///{tmp_path}/jobs.db", keep_succeeded=keep)
+        app = Rota(f"sqlite:///{jobs_db}", keep_succeeded=keep)
 
         def fetch(pages):
             return pages[0].url

@@ -24,6 +24,8 @@ def clock():
 @pytest.mark.all_stores
 @pytest.mark.parametrize("how", ["schedule", "save_schedule"])
 @pytest.mark.parametrize("kind", [Cron, Every])
+@pytest.mark.slow(unless="Cron-schedule|Every-save")
+@pytest.mark.full(unless="sqlite|Every-save")
 def test_runs_lie_between_start_and_until_and_then_the_schedule_has_ended(store_url, clock, how, kind):
     with Rota(store_url, clock=clock) as app:
         days = []
@@ -111,16 +113,14 @@ def test_the_last_weekday_and_the_last_sunday_of_a_month():
     assert [Cron(each).upcoming("2030-03-01T00:00Z", 1)[0].day for each in ("0 0 LW * *", "0 0 * * 7L")] == [29, 31]
 
 
-def test_an_edit_keeps_the_bounds_that_it_does_not_name(tmp_path):
+def test_an_edit_keeps_the_bounds_that_it_does_not_name(jobs_db):
     def cron(verb, *options):
-        result = CliRunner().invoke(
-            rota, ["schedules", verb, "report", "x", *options, "--url", f"sqlite:///{tmp_path}/jobs.db"]
-        )
+        result = CliRunner().invoke(rota, ["schedules", verb, "report", "x", *options, "--url", f"sqlite:///{jobs_db}"])
         assert result.exit_code == 0, result.output
-        with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+        with Rota(f"sqlite:///{jobs_db}") as app:
             return app.schedules()[0].cron.replace("T00:00:00+00:00", "")
 
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+    with Rota(f"sqlite:///{jobs_db}") as app:
         app.store.declare([TaskRow("report", "default", 0, 1)])
     bounds = ("--start", "2040-01-01T00:00Z", "--until", "2041-01-01T00:00Z")
     assert cron("add", "--cron", "@daily", *bounds) == "0 0 * * * from 2040-01-01 until 2041-01-01"

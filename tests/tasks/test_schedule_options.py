@@ -16,12 +16,12 @@ NEW = {"queue": "feeds", "priority": 7, "max_attempts": 2, "expires": 600, "fair
 
 
 @pytest.fixture
-def deploy(tmp_path):
+def deploy(jobs_db):
     """Return a function that starts an app on one store, in which the task has these options."""
     apps, clock = [], Clock(datetime(2030, 1, 1, tzinfo=UTC))
 
     def deploy(file="jobs.db", has_task=True, context=(), **options):
-        apps.append(app := Rota(f"sqlite:///{tmp_path / file}", clock=clock, context=context))
+        apps.append(app := Rota(f"sqlite:///{jobs_db.with_name(file)}", clock=clock, context=context))
         if has_task:
             app.task(name="poll", **options)(lambda feed: None)
             app.declare()

@@ -28,8 +28,8 @@ def clock() -> Clock:
 
 
 @pytest.fixture
-def url(tmp_path: Path) -> str:
-    return f"sqlite:///{tmp_path}/jobs.db"
+def url(jobs_db: Path) -> str:
+    return f"sqlite:///{jobs_db}"
 
 
 def report(region: str = "world") -> None: ...
@@ -111,6 +111,7 @@ def test_a_scheduled_run_whose_job_cannot_be_added_is_still_owed(url: str, clock
         assert len(app.drain()) == 1
 
 
+@pytest.mark.slow
 def test_a_changed_schedule_settles_in_a_rolling_deployment(url: str, clock: Clock) -> None:
     options = {"poll": 0.05, "lease": timedelta(days=1)}
     with scheduled(url, clock, "10 * * * *") as old, scheduled(url, clock, "20 * * * *") as new:

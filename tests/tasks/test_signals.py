@@ -161,6 +161,7 @@ def test_eager_mode_times_out_and_cannot_wait_for_ever():
             ask.enqueue().signal("approval")
 
 
+@pytest.mark.slow
 def test_a_worker_frees_the_slot_and_the_permit_and_resumes_an_async_task(app):
     @app.task(keep_result=True, concurrency=1)
     async def chat() -> list[str]:
@@ -202,6 +203,7 @@ async def first_of(*names, **options):
 
 
 @pytest.mark.parametrize("order", [("approve", "reject"), ("reject", "approve")])
+@pytest.mark.slow(unless="order1")
 def test_the_winner_of_a_race_of_signals_wins_every_replay(timed, order):
     @timed.task(keep_result=True)
     async def review() -> list[str]:
@@ -243,7 +245,7 @@ def test_of_the_signals_that_one_run_finds_the_earliest_to_arrive_wins(timed):
     async def review() -> str:
         return await first_of("reject", "approve")
 
-    jobs = review.enqueue_many([()] * 20)
+    jobs = review.enqueue_many([()] * 8)
     for job in jobs:
         job.signal("approve"), job.signal("reject")
     timed.drain()

@@ -97,12 +97,12 @@ def test_a_saved_error_knows_its_arguments(memory, concurrent, second, status):
     assert (job.refresh().status, CHANGED in (job.reason or "")) == (status, status == "failed")
 
 
-def test_a_step_that_is_saved_in_a_transaction_knows_its_arguments(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/shop.db", strict_steps="arguments") as app:
+def test_a_step_that_is_saved_in_a_transaction_knows_its_arguments(shop_db):
+    with Rota(f"sqlite:///{shop_db}", strict_steps="arguments") as app:
 
         @app.task(retry=0)
         def pay() -> None:
-            with closing(sqlite3.connect(tmp_path / "shop.db")) as shop, shop:
+            with closing(sqlite3.connect(shop_db)) as shop, shop:
                 current_job().step_within(shop, "ask", lambda _, amount: amount, shop, current_job().attempt)
             raise ConnectionError
 

@@ -409,6 +409,7 @@ def test_a_value_that_cannot_be_saved_is_no_error_of_the_step(memory, shop):
 
 
 @pytest.mark.parametrize("stop", ["cancel", "timeout", "shutdown"])
+@pytest.mark.full(unless="sqlite|cancel")
 def test_no_step_begins_once_the_attempt_should_stop(app, shop, stop, start_timeout):
     begun, ended = threading.Event(), threading.Event()
 
@@ -508,6 +509,7 @@ def test_a_job_with_a_step_does_not_expire_after_its_worker_is_lost(clocked, clo
 
 
 @pytest.mark.parametrize("pause", ["sleep", "snooze", "retry"])
+@pytest.mark.full(unless="sqlite|sleep")
 def test_the_last_progress_before_a_pause_is_stored(app, pause):
     @app.task(retry=3600)
     def report() -> None:

@@ -2,7 +2,6 @@
 
 import asyncio
 import threading
-import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -12,8 +11,7 @@ from rota import Abandon, ConfigError, Retry, Rota, Snooze, current_job
 from rota.testing import Clock, drain_through, fake_job, rehearse
 from support.patience import PATIENCE
 from support.workers import eventually, working
-
-isolated_app = Rota()
+from worker.step_tasks import hanging, isolated_app, timing_out
 
 
 @pytest.fixture
@@ -65,6 +63,7 @@ def saga(app, service, is_async=False, **options):
 
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize(("failures", "result"), [(2, "shipped"), (9, "refunded after down 3")])
+@pytest.mark.slow(unless="shipped-True|3-False")
 def test_the_task_gets_the_value_or_the_last_error(app, is_async, failures, result):
     job = saga(app, service := down(failures), is_async, max_attempts=3, retry=["1h", "1d"])
     app.drain()
@@ -84,6 +83,7 @@ def test_the_task_gets_the_value_or_the_last_error(app, is_async, failures, resu
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="redis")
 def test_an_uncaught_last_error_fails_the_job_and_a_manual_retry_counts_afresh(app):
     service = down(5)
     task = app.task(lambda: current_job().using(max_attempts=3, retry=5).step("ship", service.call), name="flow")
@@ -216,13 +216,6 @@ def test_an_async_step_is_cancelled_at_its_timeout(app):
     assert ("the step 'ship' timed out after 0.01 s" in job.refresh().reason, len(calls)) == (True, 2)
 
 
-def timing_out(hang) -> str:
-    try:
-        return current_job().using(max_attempts=2, retry=0, timeout=0.05).step("ship", hang)
-    except TimeoutError as error:
-        return current_job().step("refund", str, str(error))
-
-
 def test_a_worker_goes_on_without_a_sync_step_that_hangs(store_url):
     released, calls = threading.Event(), []
 
@@ -240,14 +233,9 @@ def test_a_worker_goes_on_without_a_sync_step_that_hangs(store_url):
             released.set()
 
 
-@isolated_app.task(isolated=True, keep_result=True, max_attempts=1)
-def hanging() -> str:
-    return timing_out(lambda: time.sleep(600))
-
-
 @pytest.mark.slow
-def test_an_isolated_process_is_killed_at_the_timeout_of_a_step(tmp_path: Path, monkeypatch):
-    monkeypatch.setenv("ROTA_URL", f"sqlite:///{tmp_path}/jobs.db")
+def test_an_isolated_process_is_killed_at_the_timeout_of_a_step(jobs_db: Path, monkeypatch):
+    monkeypatch.setenv("ROTA_URL", f"sqlite:///{jobs_db}")
     with isolated_app, working(isolated_app, concurrency=1):
         assert hanging.enqueue().wait(PATIENCE).result() == "the step 'ship' timed out after 0.05 s"
 

@@ -87,6 +87,7 @@ def test_a_sleep_frees_the_slot_uses_no_attempt_and_passes_except_exception(app)
     assert (job.refresh().status, job.attempt, log) == ("succeeded", 1, ["first", "second"])
 
 
+@pytest.mark.slow
 def test_a_nested_fan_out_finishes_on_one_slot(app):
     square = declare_square(app)
 

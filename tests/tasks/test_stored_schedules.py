@@ -13,7 +13,6 @@ from msgspec.structs import replace
 from rota import ArgumentsError, ConfigError, Cron, Every, NotSupported, Retry, Rota, current_job
 from rota.admin.transfer import move
 from rota.metrics import exposition
-from rota.stores.shared.chunks import MAX_CHARACTERS
 from rota.tasks import stored_schedules
 from rota.testing import Clock, drain_through, emptied
 from support.patience import PATIENCE
@@ -65,6 +64,7 @@ def test_saving_the_same_timing_keeps_the_next_run_and_a_new_one_counts_from_now
 
 @pytest.mark.parametrize("declared", [False, True])
 @pytest.mark.parametrize("when", [Every("1h"), Cron("@hourly")], ids=["every", "cron"])
+@pytest.mark.slow(unless="every-False|cron-True")
 def test_a_pause_skips_runs_and_a_resume_causes_none(clocked, declared, when):
     poll, runs = recorder(clocked)
     (poll.schedule if declared else poll.save_schedule)(when)
@@ -112,6 +112,7 @@ def test_after_downtime_only_the_latest_run_is_enqueued_and_the_interval_does_no
 
 @pytest.mark.parametrize("when", [Every("1h"), Cron("@hourly")], ids=["every", "cron"])
 @pytest.mark.parametrize("repair", ["save", "resume"])
+@pytest.mark.slow(unless="save-every|resume-cron")
 def test_a_schedule_restarts_after_the_clock_was_far_ahead(clock, when, repair):
     with Rota("memory://", clock=clock) as app:
         poll, runs = recorder(app)
@@ -213,8 +214,8 @@ def test_bad_input_stores_nothing(memory):
     assert [each.name for each in memory.schedules()] == ["in code"]
 
 
-def test_a_process_without_the_code_manages_schedules_by_name(tmp_path, clock, caplog):
-    url = f"sqlite:///{tmp_path}/jobs.db"
+def test_a_process_without_the_code_manages_schedules_by_name(jobs_db, clock, caplog):
+    url = f"sqlite:///{jobs_db}"
     with Rota(url, clock=clock) as app, Rota(url, clock=clock) as remote:
         poll, runs = recorder(app)
         poll.schedule(Cron("@hourly", name="in code"), 1)
@@ -271,8 +272,9 @@ def test_more_due_schedules_than_a_batch_are_all_enqueued_past_one_that_cannot_b
     assert "is left to other workers" in caplog.text
 
 
-def test_runs_with_large_arguments_are_enqueued_in_separate_writes(clock):
+def test_runs_with_large_arguments_are_enqueued_in_separate_writes(clock, monkeypatch):
     """Postgres refuses a request of over 256 MB, which a batch of valid payloads can exceed."""
+    monkeypatch.setattr("rota.tasks.stored_schedules.MAX_CHARACTERS", 1000)
     events = []
     with Rota("memory://", clock=clock) as app:
 
@@ -284,7 +286,7 @@ def test_runs_with_large_arguments_are_enqueued_in_separate_writes(clock):
 
         task = app.task(lambda text: None, name="t")
         for name in "ab":
-            task.save_schedule(Every("1h", name=name), "x" * (MAX_CHARACTERS // 2))
+            task.save_schedule(Every("1h", name=name), "x" * 500)
         clock.move(hours=1)
         app.drain()
     assert events == ["write", "stored 1"] * 2
@@ -333,6 +335,7 @@ def test_due_schedules_count_as_demand(clocked, clock):
     assert 'rota_queue_demand{queue="feeds"} 1.0' in str(exposition(clocked))
 
 
+@pytest.mark.slow(unless="postgres-redis")
 def test_a_move_takes_stored_schedules_and_pauses_along(urls, clock):
     with Rota(urls[0], clock=clock) as source, Rota(urls[1], clock=clock) as target:
         for app in (target, source):

@@ -114,8 +114,8 @@ def test_a_worker_deletes_at_once_only_what_the_task_does_not_keep(store_url):
         assert left(app) == [("pay", "cancelled"), ("pay", "failed"), ("pay", "succeeded")]
 
 
-def test_a_job_that_fails_for_lack_of_its_code_is_kept_as_its_task_says(tmp_path):
-    with Rota(url := f"sqlite:///{tmp_path}/jobs.db") as app, Rota(url, keep_failed=0) as stranger:
+def test_a_job_that_fails_for_lack_of_its_code_is_kept_as_its_task_says(jobs_db):
+    with Rota(url := f"sqlite:///{jobs_db}") as app, Rota(url, keep_failed=0) as stranger:
         tasks = declare(app, "pay", keep_failed="1d", max_attempts=1), declare(app, "plain", max_attempts=1)
         app.drain()
         for task in tasks:
@@ -124,8 +124,8 @@ def test_a_job_that_fails_for_lack_of_its_code_is_kept_as_its_task_says(tmp_path
         assert left(app) == [("pay", "failed")]
 
 
-def test_a_worker_prunes_by_the_retention_of_a_task(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def test_a_worker_prunes_by_the_retention_of_a_task(jobs_db):
+    with Rota(f"sqlite:///{jobs_db}") as app:
         declare(app, "tick", keep_failed=0.5).enqueue(True)
         declare(app, "plain").enqueue(True)
         with working(app):
@@ -202,6 +202,7 @@ def test_a_first_retention_shortens_nothing_while_a_worker_follows_the_app(store
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow
 def test_a_job_that_keeps_snoozing_keeps_its_errors_and_its_last_snoozes(store_url, clock):
     with Rota(store_url, clock=clock) as app:
 

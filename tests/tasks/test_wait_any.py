@@ -37,6 +37,7 @@ def warnings(job):
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("seed", range(2))
+@pytest.mark.slow(unless="0")
 def test_names_come_in_the_order_of_arrival_across_replays_and_rounds(app, seed):
     @app.task(keep_result=True)
     async def collect(got: list[str]) -> list[str]:

@@ -108,6 +108,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
     assert ordered(connection) == []
 
 
+@pytest.mark.slow
 def test_a_store_in_the_tests_own_database_goes_with_a_test_case_that_commits(
     shop: Shop, connection: Any, tmp_path: Path
 ) -> None:

@@ -34,6 +34,7 @@ START = datetime(2030, 1, 1, tzinfo=UTC)
 
 
 @pytest.mark.parametrize("module", ["assertions.api", "clock", "drain", "stores"])
+@pytest.mark.slow
 def test_the_examples_run(module: str) -> None:
     result = doctest.testmod(importlib.import_module(f"rota.testing.{module}"))
     assert (result.failed, result.attempted > 0) == (0, True)

@@ -351,6 +351,7 @@ class TestCase(unittest.TestCase):
 
 
 @pytest.mark.parametrize("connection", ["sqlite3.connect(rota_url[10:])", "Session(bind=engine)"])
+@pytest.mark.full(unless="Session")
 def test_a_connection_that_is_left_open_fails_its_test(project: pytest.Pytester, connection: str) -> None:
     tests = f"""
 @pytest.mark.filterwarnings("ignore")

@@ -123,6 +123,7 @@ def test_async_jobs_run_with_sessions_of_their_own(app: Rota) -> None:
     asyncio.run(check())
 
 
+@pytest.mark.slow
 def test_a_job_may_use_the_session_of_the_test(app: Rota) -> None:
     with an_engine(database(app)) as engine, engine.connect() as connection:
         connection.exec_driver_sql("begin" if engine.name == "sqlite" else "select 1")

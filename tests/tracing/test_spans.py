@@ -290,6 +290,7 @@ def test_bad_arguments_are_refused(memory):
         instrument(memory, parent="yes")
 
 
+@pytest.mark.slow
 def test_a_missing_extra_is_named():
     program = "import sys; sys.modules['opentelemetry'] = None; import rota.tracing"
     assert "rota[tracing]" in subprocess.run([sys.executable, "-c", program], capture_output=True, text=True).stderr

@@ -11,9 +11,10 @@ import pytest
 from rota import Rota
 from support import never_imported
 from worker import isolated_tasks
+from worker.sql_stores import effects_url, jobs_db, postgres_url, shop_db
 from worker.timers import start_timeout
 
-__all__ = ["start_timeout"]  # a fixture
+__all__ = ["effects_url", "jobs_db", "postgres_url", "shop_db", "start_timeout"]  # fixtures
 
 
 @pytest.fixture(autouse=True)

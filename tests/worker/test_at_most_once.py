@@ -151,6 +151,8 @@ def test_ctrl_c_in_a_drain_fails_it(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("task", ["coroutine", "process"])
+@pytest.mark.slow(unless="coroutine")
+@pytest.mark.full(unless="sqlite|coroutine")
 def test_the_shutdown_timeout_fails_it(once: Rota, ledger: Path, task: str) -> None:
     job = once.send(task, str(ledger), 600)
     with working(once, shutdown_timeout=0):
@@ -195,6 +197,7 @@ def test_a_killed_isolated_process_fails_it(once: Rota) -> None:
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize("task", ["thread", "coroutine", "process"])
 @pytest.mark.parametrize("reply", ["late", "lost"])
+@pytest.mark.slow(unless="late-thread|lost-coroutine")
 def test_a_stop_while_the_start_is_recorded_releases_it(once: Rota, ledger: Path, task: str, reply: str) -> None:
     def stop() -> None:
         if not worker.wait(0):
@@ -269,6 +272,7 @@ def paced(app: Rota, kind: str, rate: str, **options: Any) -> None:
 @IN_MEMORY
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])
 @pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
+@pytest.mark.slow(unless="once.*thread")
 def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, kind: str, options: dict[str, Any]) -> None:
     observe(app, lambda: time.sleep(0.06))
     paced(app, kind, "10/s", **options)
@@ -280,6 +284,8 @@ def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, ki
 
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])
 @pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
+@pytest.mark.slow(unless="max.*thread|once.*coroutine")
+@pytest.mark.full(unless="sqlite|once.*thread")
 def test_a_job_that_misses_its_time_keeps_no_recorded_start(
     app: Rota, ledger: Path, kind: str, options: dict[str, Any]
 ) -> None:
@@ -293,6 +299,7 @@ def test_a_job_that_misses_its_time_keeps_no_recorded_start(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+@pytest.mark.slow
 def test_an_isolated_job_is_released_until_the_slow_write_is_usual(store_url: str, ledger: Path) -> None:
     limited_once_tasks.app.url = store_url
     with limited_once_tasks.app as app:

@@ -65,12 +65,14 @@ def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> 
     assert reservation.paid(11 * SECOND) == ["lenient"]
 
 
+@pytest.mark.slow
 def test_no_other_module_assigns_its_fields() -> None:
     package = Path(rota.__file__).parent
     paths = [path for name in ("worker", "execution", "tasks", "django") for path in (package / name).rglob("*.py")]
     assigning = {
         (path.relative_to(package).as_posix(), node.attr)
         for path in paths
+        if b"attempt." in path.read_bytes()
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value).endswith("attempt")
     }

@@ -29,6 +29,7 @@ def lines(job):
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="sqlite|redis")
 def test_failed_items_keep_their_call_when_the_other_items_are_deleted(store_url):
     with Rota(store_url, job_logs="failed") as app:
         leaders = []

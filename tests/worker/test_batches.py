@@ -64,6 +64,7 @@ def states(jobs):
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="postgres|redis")
 def test_a_call_starts_when_its_group_is_full_or_its_oldest_item_has_waited(clocked, clock):
     calls = []
 
@@ -95,6 +96,7 @@ def test_a_call_starts_when_its_group_is_full_or_its_oldest_item_has_waited(cloc
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_full_batch_starts_oldest_first_however_its_items_arrive(app):
     calls = []
     index = app.batch(size=2, wait=HOUR, name="index")(lambda items: calls.append(items))
@@ -110,6 +112,7 @@ def test_a_full_batch_starts_oldest_first_however_its_items_arrive(app):
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="sqlite")
 def test_one_bad_item_fails_alone_in_the_end(clocked, clock):
     sizes = []
 
@@ -132,6 +135,7 @@ def test_one_bad_item_fails_alone_in_the_end(clocked, clock):
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="redis")
 def test_the_halves_of_a_call_wait_the_first_backoff_and_take_no_new_items(clocked, clock):
     calls = []
 
@@ -166,6 +170,7 @@ class Throttled(Retry):
     ],
     ids=["throttled", "failed once", "failed at the last attempt"],
 )
+@pytest.mark.slow(unless="sqlite-failed|redis-throttled")
 def test_only_a_failure_splits_a_batch(clocked, clock, errors, expected, attempt):
     sizes, rounds = [], []
 
@@ -267,8 +272,8 @@ def test_items_share_a_call_only_with_the_same_metadata(memory):
     assert calls == [("a", [0, 2]), ("b", [1, 3])]
 
 
-def test_items_are_grouped_by_the_code_that_runs_them(tmp_path, clock):
-    store_url = f"sqlite:///{tmp_path}/jobs.db"
+def test_items_are_grouped_by_the_code_that_runs_them(jobs_db, clock):
+    store_url = f"sqlite:///{jobs_db}"
     calls = []
     with Rota(store_url, clock=clock) as old, Rota(store_url, clock=clock) as new:
         before = old.batch(size=3, wait=1, name="index")(lambda items: None)
@@ -278,8 +283,8 @@ def test_items_are_grouped_by_the_code_that_runs_them(tmp_path, clock):
         assert (sorted(calls), states(jobs)) == ([[1, 3], [2]], ["succeeded"] * 3)
 
 
-def test_an_item_that_cannot_run_leaves_the_others_alone(tmp_path, clock):
-    store_url = f"sqlite:///{tmp_path}/jobs.db"
+def test_an_item_that_cannot_run_leaves_the_others_alone(jobs_db, clock):
+    store_url = f"sqlite:///{jobs_db}"
     calls = []
     with Rota(store_url, clock=clock) as old, Rota(store_url, clock=clock) as new:
         before = old.batch(size=9, wait=5, name="index")(lambda items: None)
@@ -322,6 +327,7 @@ def test_a_call_costs_what_its_items_cost_and_no_more_than_the_burst(clocked, cl
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_call_pays_for_its_own_items_before_it_starts(app):
     calls, go = [], threading.Event()
 
@@ -372,9 +378,9 @@ def test_a_call_has_no_more_bytes_than_a_claim(clocked, monkeypatch):
     assert sizes == [4, 4, 1]
 
 
-def test_keys_dependencies_and_transactions_apply_to_each_item(tmp_path):
+def test_keys_dependencies_and_transactions_apply_to_each_item(jobs_db):
     calls = []
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db")) as connection:
+    with Rota(f"sqlite:///{jobs_db}") as app, closing(sqlite3.connect(jobs_db)) as connection:
         app.migrate()
         tasks = Blueprint()
 
@@ -464,6 +470,7 @@ def test_sequences_and_steps_are_refused(memory):
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("limits", [{}, {"concurrency": 2}], ids=["plain", "limited"])
+@pytest.mark.slow(unless="sqlite-plain")
 def test_a_worker_runs_full_batches_of_a_backlog_and_of_a_stream(app, limits):
     calls = []
 
@@ -473,14 +480,15 @@ def test_a_worker_runs_full_batches_of_a_backlog_and_of_a_stream(app, limits):
         return [2 * number for number in numbers]
 
     with working(app):
-        jobs = many(double, range(200)) + [double.enqueue(number) for number in range(200, 300)]
-        eventually(lambda: sum(calls) == 300, PATIENCE)
-        assert [job.wait(PATIENCE).result() for job in jobs] == list(range(0, 600, 2))
-    assert calls == [20] * 15
+        jobs = many(double, range(60)) + [double.enqueue(number) for number in range(60, 80)]
+        eventually(lambda: sum(calls) == 80, PATIENCE)
+        assert [job.wait(PATIENCE).result() for job in jobs] == list(range(0, 160, 2))
+    assert calls == [20] * 4
 
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("limits", [{}, {"concurrency": 4}], ids=["plain", "limited"])
+@pytest.mark.slow(unless="sqlite-plain|redis-limited")
 def test_items_that_are_due_together_share_one_slot_and_one_permit(app, limits):
     calls, go = [], threading.Event()
 

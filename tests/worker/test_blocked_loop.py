@@ -25,6 +25,7 @@ __all__ = ["gate", "make_app", "sooner"]  # fixtures
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize(("how", "options"), [(Gate.block, {}), (Gate.compute, {}), (Gate.block, {"concurrency": 50})])
+@pytest.mark.full(unless="sqlite|options0")
 def test_async_jobs_stay_queued_until_the_loop_is_free(
     app: Rota, gate: Gate, how: Callable[[Gate], None], options: dict[str, int]
 ) -> None:

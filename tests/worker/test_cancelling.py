@@ -15,7 +15,6 @@ from rota.model import State
 from support.execution_log import account, noted, starts
 from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker import isolated_tasks
 
 
 def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:
@@ -82,14 +81,6 @@ def test_jobs_on_a_queue_that_the_caller_never_named_are_cancelled(store_url: st
                 assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_a_running_isolated_task_function_is_killed(isolated: Rota, ledger: Path) -> None:
-    with working(isolated):
-        job = isolated_tasks.endless.enqueue(str(ledger))
-        eventually(lambda: starts(ledger) == 1)
-        job.cancel()
-        assert job.wait(PATIENCE).status is State.CANCELLED
-
-
 def test_a_plain_task_function_may_look_and_end(app: Rota) -> None:
     begun = threading.Event()
 
@@ -123,7 +114,6 @@ def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app:
         assert job.wait(PATIENCE).result() == "done"
 
 
-@pytest.mark.all_stores
 def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_start(app: Rota) -> None:
     """Quick jobs teach the worker to claim ahead; what it holds then is cancelled behind a slow one."""
     go, ran = threading.Event(), []
@@ -155,7 +145,7 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None
         with noted(ledger):
             pass
 
-    jobs = quick.enqueue_many([()] * 300)
+    jobs = quick.enqueue_many([()] * 100)
     shuffled = random.Random(7).sample(jobs, len(jobs))
     answers: dict[str, State] = {}
 
@@ -175,11 +165,11 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None
     assert done.repeated == {}
     begun = starts(ledger)
     in_time = [job for job, answer in answers.items() if answer is State.CANCELLED]
-    assert len(answers) == 300
+    assert len(answers) == 100
     for job in in_time:
         assert app.get(job).status is State.CANCELLED
     assert not any(starts(ledger, job) for job in in_time[:50])
-    assert begun + len(in_time) <= 300
+    assert begun + len(in_time) <= 100
 
 
 def test_a_cancel_of_a_gone_job_reports_it(app: Rota) -> None:

@@ -26,6 +26,7 @@ def app(store_url: str) -> Iterator[Rota]:
 
 
 @pytest.mark.filterwarnings("ignore:.*use of fork.*:DeprecationWarning")
+@pytest.mark.slow
 def test_a_fork_does_not_keep_the_handler_of_the_server_that_embeds_the_worker(app: Rota) -> None:
     previous = signal.signal(signal.SIGTERM, lambda *_: None)
     try:
@@ -35,6 +36,7 @@ def test_a_fork_does_not_keep_the_handler_of_the_server_that_embeds_the_worker(a
         signal.signal(signal.SIGTERM, previous)
 
 
+@pytest.mark.slow
 def test_cancelling_an_isolated_job_ends_its_programs(app: Rota, ledger: Path) -> None:
     with working(app):
         job = tasks.run_programs.enqueue(str(ledger), detach=True)
@@ -45,6 +47,7 @@ def test_cancelling_an_isolated_job_ends_its_programs(app: Rota, ledger: Path) -
 
 
 @pytest.mark.parametrize("drained", [False, True])
+@pytest.mark.slow
 def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, ledger: Path, drained: bool) -> None:
     job = tasks.keep_executor.enqueue(str(ledger))
     if drained:
@@ -58,6 +61,7 @@ def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, l
     assert not psutil.pid_exists(pid)
 
 
+@pytest.mark.slow
 def test_an_idle_process_that_has_run_the_task_is_preferred(app: Rota, ledger: Path) -> None:
     with working(app):
         first = tasks.process_id.enqueue(str(ledger))

@@ -19,7 +19,7 @@ from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, f
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.transactional import TransactionalCompletions
 from rota.worker.hooks import HookThread
-from support.effects import connect, ready, transaction
+from support.effects import connect, transaction
 from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 
@@ -47,18 +47,18 @@ def test_of_two_attempts_of_a_job_that_end_at_once_each_is_reported_for_itself(
 
 
 def test_a_retry_by_hand_leaves_a_task_function_alone_that_had_finished_its_job(
-    shared_url: str, caplog: pytest.LogCaptureFixture
+    effects_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     committed, go = threading.Event(), threading.Event()
     stopped: list[bool] = []
     told: list[str] = []
-    with Rota(ready(shared_url)) as app:
+    with Rota(effects_url) as app:
 
         @app.task(name="pay", keep_result=True)
         def pay() -> str:
             if committed.is_set():
                 return "the second"
-            with transaction(shared_url) as own:
+            with transaction(effects_url) as own:
                 current_job().finish_within(own, result="the first")
             committed.set()
             go.wait(PATIENCE)
@@ -82,17 +82,17 @@ def test_a_retry_by_hand_leaves_a_task_function_alone_that_had_finished_its_job(
     assert [record.getMessage() for record in caplog.records if record.levelno >= logging.WARNING] == []
 
 
-def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(shared_url: str) -> None:
+def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(effects_url: str) -> None:
     """Of two that began, the first rolled its own back and had lost its lease by then."""
     begun, lost, over = threading.Event(), threading.Event(), threading.Event()
     told: list[int] = []
-    with Rota(ready(shared_url), keep_succeeded=0) as app:
+    with Rota(effects_url, keep_succeeded=0) as app:
 
         @app.task(name="pay")
         def pay() -> None:
             if current_job().attempt > 1:
                 return
-            own = connect(shared_url)
+            own = connect(effects_url)
             current_job().finish_within(own)
             own.rollback()
             own.close()
@@ -120,16 +120,16 @@ def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(shared_url:
 
 
 def test_a_success_that_is_not_kept_stays_until_its_worker_has_seen_it(
-    shared_url: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    effects_url: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.rules.pruning.MIN_INTERVAL", 0.01)
     committed, go = threading.Event(), threading.Event()
     told: list[str] = []
-    with Rota(ready(shared_url), keep_succeeded=0, keep_failed=0.001) as app:
+    with Rota(effects_url, keep_succeeded=0, keep_failed=0.001) as app:
 
         @app.task(name="pay", keep_result=True)
         def pay() -> str:
-            with transaction(shared_url) as own:
+            with transaction(effects_url) as own:
                 current_job().finish_within(own, result="paid")
             committed.set()
             go.wait(PATIENCE)

@@ -11,8 +11,6 @@ from rota import Rota, State, outputs
 from rota.worker import Worker
 from support.workers import working
 
-pytestmark = pytest.mark.all_stores
-
 
 @pytest.fixture
 def app(store_url: str) -> Iterator[Rota]:
@@ -22,11 +20,12 @@ def app(store_url: str) -> Iterator[Rota]:
 
 
 @pytest.mark.parametrize("limit", [None, 2])
+@pytest.mark.slow(unless="2")
 def test_a_chain_needs_no_poll(app: Rota, limit: int | None) -> None:
     ran: list[int] = []
     task = app.task(lambda number: ran.append(number), name="link", concurrency=limit)
     last = task.enqueue(0)
-    for number in range(1, 60):
+    for number in range(1, 12):
         last = task.using(after=last).enqueue(number)
     worker = Worker(app, poll=600)
     worker.start()
@@ -35,10 +34,11 @@ def test_a_chain_needs_no_poll(app: Rota, limit: int | None) -> None:
     finally:
         worker.stop()
         worker.wait()
-    assert ran == list(range(60))
+    assert ran == list(range(12))
 
 
 @pytest.mark.parametrize("how", ["burst", "drain"])
+@pytest.mark.all_stores
 def test_a_cascade_is_followed_to_its_end(app: Rota, how: str) -> None:
     plain = app.task(lambda: None, name="plain")
     with app.together():
@@ -71,6 +71,7 @@ def test_a_batch_is_invisible_to_workers_while_it_is_built(app: Rota) -> None:
         assert [job.wait(30).result() for job in (both, single, none)] == [[1, 2], [1], []]
 
 
+@pytest.mark.all_stores
 def test_a_follower_in_another_queue_wakes_its_worker(app: Rota) -> None:
     increment = app.task(lambda number: number + 1, name="increment", keep_result=True)
     with working(app, queues=["a"], poll=600), working(app, queues=["b"], poll=600):

@@ -133,6 +133,7 @@ def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_reported(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.slow
 def test_a_worker_claims_no_faster_than_its_hooks_keep_up(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 PROGRAM = """
 import os
 from rota import Rota
@@ -26,6 +28,7 @@ worker.stop()
 """
 
 
+@pytest.mark.slow
 def test_a_fork_does_not_release_a_lock_that_it_never_acquired() -> None:
     command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", PROGRAM]
     done = subprocess.run(command, capture_output=True, text=True, timeout=90, check=True)

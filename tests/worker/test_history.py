@@ -55,12 +55,12 @@ def test_running_workers_flush_on_a_timer_and_count_each_attempt_once(store_url:
         assert (total.lost, total.attempts) == (1, 42)
 
 
-def test_a_transactional_completion_counts_as_one_success(tmp_path: Path) -> None:
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def test_a_transactional_completion_counts_as_one_success(jobs_db: Path) -> None:
+    with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.task
         def book() -> None:
-            with closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as connection, connection:
+            with closing(sqlite3.connect(jobs_db, timeout=30)) as connection, connection:
                 current_job().finish_within(connection)
             raise ValueError("after the commit")
 
@@ -74,8 +74,8 @@ def test_a_transactional_completion_counts_as_one_success(tmp_path: Path) -> Non
 
 
 @pytest.mark.usefixtures("frequent_flushes")
-def test_jobs_run_while_history_fails_and_are_recorded_afterwards(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as database:
+def test_jobs_run_while_history_fails_and_are_recorded_afterwards(jobs_db: Path, caplog: pytest.LogCaptureFixture) -> None:
+    with Rota(f"sqlite:///{jobs_db}") as app, closing(sqlite3.connect(jobs_db, timeout=30)) as database:
         task = app.task(name="greet")(lambda: None)
         job = task.enqueue()
         database.execute("create trigger refuse before insert on rota_metrics begin select raise(abort, 'refused'); end")

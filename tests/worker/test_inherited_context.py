@@ -147,9 +147,9 @@ def test_a_worker_that_a_request_starts_has_none_of_its_variables() -> None:
 
 
 @pytest.mark.slow
-def test_isolated_jobs_start_from_the_variables_of_the_factory(tmp_path: Path) -> None:
+def test_isolated_jobs_start_from_the_variables_of_the_factory(tmp_path: Path, jobs_db: Path) -> None:
     (tmp_path / "tasks.py").write_text(FACTORY)
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+    with Rota(f"sqlite:///{jobs_db}") as app:
         app.send("tasks.look"), app.send("tasks.look")
     command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:create", "--burst", "--concurrency", "1"]
     assert warm.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=True).stdout == "north 5\n" * 2

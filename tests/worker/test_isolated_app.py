@@ -66,7 +66,7 @@ def test_the_factory_runs_once_before_the_first_task(folder: Path, options: list
 
 
 @pytest.mark.parametrize("run", ["app.drain()", "worker = Worker(app); worker.start(); job.wait(60); worker.stop()"])
-@pytest.mark.slow(unless="drain")
+@pytest.mark.slow
 def test_a_url_set_at_run_time_reaches_the_process(folder: Path, run: str) -> None:
     (folder / "code" / "program.py").write_text(PROGRAM.format(run=run))
     warm.run([sys.executable, folder / "code" / "program.py"], cwd=folder, check=True, timeout=90)

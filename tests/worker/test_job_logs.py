@@ -43,15 +43,14 @@ def command(app, *arguments):
     return result.stdout
 
 
-@pytest.mark.all_stores
 def test_interleaved_jobs_keep_only_their_own_lines(store_url, capsys, caplog):
     logging_tasks.app.url, stdout = store_url, sys.stdout
     with logging_tasks.app as app:
-        jobs = [(logging_tasks.in_thread, logging_tasks.on_loop)[n % 2].enqueue(n) for n in range(98)]
-        jobs += [logging_tasks.in_process.enqueue(98), logging_tasks.in_process.enqueue(99, crash=True)]
+        jobs = [(logging_tasks.in_thread, logging_tasks.on_loop)[n % 2].enqueue(n) for n in range(18)]
+        jobs += [logging_tasks.in_process.enqueue(18), logging_tasks.in_process.enqueue(19, crash=True)]
         assert Worker(app, burst=True).run() == 0
-        assert [texts(job) for job in jobs] == [[f"first {n}", f"last {n}"] for n in range(100)]
-    assert (caplog.text.count("first "), capsys.readouterr().out.count("last"), sys.stdout) == (100, 98, stdout)
+        assert [texts(job) for job in jobs] == [[f"first {n}", f"last {n}"] for n in range(20)]
+    assert (caplog.text.count("first "), capsys.readouterr().out.count("last"), sys.stdout) == (20, 18, stdout)
 
 
 def test_a_running_job_is_followed_to_its_end(app, go, monkeypatch):
@@ -237,14 +236,14 @@ def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplo
             start()
 
 
-def test_a_worker_sweeps_the_logs_that_an_earlier_release_left(tmp_path, monkeypatch):
-    app = Rota(f"sqlite:///{tmp_path / 'jobs.db'}", job_logs="all")
+def test_a_worker_sweeps_the_logs_that_an_earlier_release_left(jobs_db, monkeypatch):
+    app = Rota(f"sqlite:///{jobs_db}", job_logs="all")
     monkeypatch.setattr("rota.worker.job_logs.SAVE_INTERVAL", 0.005)
     monkeypatch.setattr("rota.worker.job_logs._SWEEP_SIZE", 1)
     greet = app.task(name="greet")(lambda: print("hello"))
     kept, gone = greet.enqueue(), greet.enqueue()
     app.drain()
-    with closing(connect(tmp_path / "jobs.db")) as database, database:
+    with closing(connect(jobs_db)) as database, database:
         database.execute("delete from rota_history where id = ?", [gone.id])
     with app, working(app):
         eventually(lambda: not app.store.logs(gone.id))

@@ -22,6 +22,7 @@ def app() -> Iterator[Rota]:
         yield app
 
 
+@pytest.mark.slow
 def test_a_backlog_under_a_full_limit_drains_without_further_claims(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     admitted: list[str] = []
     admit = SqlStore.admit

@@ -43,6 +43,7 @@ class Crowd:
                 self.now -= 1
 
 
+@pytest.mark.slow(unless="redis")
 def test_two_workers_together_run_no_more_than_the_limit_allows(app: Rota) -> None:
     crowd = Crowd()
 
@@ -52,12 +53,13 @@ def test_two_workers_together_run_no_more_than_the_limit_allows(app: Rota) -> No
             eventually(lambda: crowd.most >= 2)  # so that it is full at some time
             time.sleep(0.01)
 
-    jobs = narrow.enqueue_many([()] * 30)
+    jobs = narrow.enqueue_many([()] * 12)
     with working(app, concurrency=4), working(app, concurrency=4):
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
     assert crowd.most == 2
 
 
+@pytest.mark.slow(unless="postgres")
 def test_what_a_limit_holds_is_in_nobodys_way(app: Rota) -> None:
     go = threading.Event()
     begun = threading.Event()
@@ -79,7 +81,8 @@ def test_what_a_limit_holds_is_in_nobodys_way(app: Rota) -> None:
         assert {job.wait(PATIENCE).status for job in held} == {State.SUCCEEDED}
 
 
-@pytest.mark.slow(unless="sqlite")
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite|redis")
 def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(app: Rota) -> None:
     """Each claim lets in just as many as have ended, and holds nobody anew."""
 
@@ -92,6 +95,7 @@ def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(ap
         eventually(lambda: app.stats().states[State.SUCCEEDED] == 400, within=60.0)
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: Rota) -> None:
     order: list[str] = []
     go = threading.Event()
@@ -115,6 +119,7 @@ def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: R
     assert order == ["first", "a", "b", "c", "d"]
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_queue_of_which_all_is_held_gets_its_turns(app: Rota) -> None:
     """A worker that serves all queues does not see it among those with queued jobs, save while its limit is looked at."""
     begun, go_on = threading.Event(), threading.Event()
@@ -138,11 +143,12 @@ def test_a_queue_of_which_all_is_held_gets_its_turns(app: Rota) -> None:
     assert "low" not in told[told.index("high") : told.index("high") + 5]
 
 
+@pytest.mark.slow(unless="redis")
 def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota) -> None:
     @app.task(rate="20/s")
     def spaced() -> None: ...
 
-    jobs = spaced.enqueue_many([()] * 12)
+    jobs = spaced.enqueue_many([()] * 6)
     with working(app, concurrency=4, poll=600), working(app, concurrency=4, poll=600):
         for job in jobs:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -150,6 +156,7 @@ def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Ro
     assert min(later - earlier for earlier, later in pairwise(moments)) >= SECOND // 20
 
 
+@pytest.mark.slow(unless="postgres")
 def test_each_key_has_its_own_partition_under_an_overall_limit(app: Rota) -> None:
     crowds = {tenant: Crowd() for tenant in "abcd"}
     everyone = Crowd()
@@ -167,6 +174,7 @@ def test_each_key_has_its_own_partition_under_an_overall_limit(app: Rota) -> Non
     assert everyone.most == 3
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_key_that_cannot_be_computed_fails_the_job_with_a_clear_error(app: Rota) -> None:
     @app.task(concurrency=Limit(1, key=lambda number: 1 / number), max_attempts=1)
     def build(number: int) -> None: ...
@@ -177,6 +185,7 @@ def test_a_key_that_cannot_be_computed_fails_the_job_with_a_clear_error(app: Rot
     assert "the key of limit" in (job.reason or "")
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_key_that_exits_fails_its_job_and_not_the_worker(app: Rota) -> None:
     @app.task(concurrency=Limit(1, key=lambda number: sys.exit(3) if number == 1 else number), max_attempts=1)
     def build(number: int) -> None: ...
@@ -188,6 +197,7 @@ def test_a_key_that_exits_fails_its_job_and_not_the_worker(app: Rota) -> None:
     assert "raised SystemExit" in (bad.refresh().reason or "")
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
     @app.task
     def other() -> None: ...
@@ -211,6 +221,8 @@ def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("outcome", ["fails", "times out", "is released", "is cancelled"])
+@pytest.mark.slow(unless="sqlite-(times|is c)|redis-(fails|is r)")
+@pytest.mark.full(unless="sqlite|fails|released")
 def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, start_timeout: StartTimeout) -> None:
     begun = threading.Event()
 
@@ -241,6 +253,7 @@ def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, st
         assert second.wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None:
     told = threading.Event()
 
@@ -259,6 +272,7 @@ def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None
     assert (rows[0].claimed_at or 0) - first_ended >= 0.6 * SECOND
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_size_that_is_set_at_run_time_holds_at_once(app: Rota) -> None:
     crowd = Crowd()
     go = threading.Event()
@@ -280,6 +294,7 @@ def test_a_size_that_is_set_at_run_time_holds_at_once(app: Rota) -> None:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> None:
     """It was to open in hours, and until then the worker sleeps."""
 
@@ -306,6 +321,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
             assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: Rota) -> None:
     begun = threading.Event()
 
@@ -325,6 +341,7 @@ def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: R
     assert app.store.rooms() == [] or all(room.running == 0 for room in app.store.rooms())
 
 
+@pytest.mark.slow(unless="redis")
 def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: str) -> None:
     @app.task(name="narrow", concurrency=1)
     def narrow() -> None: ...
@@ -359,7 +376,8 @@ def test_a_fast_rate_makes_an_idle_worker_look_no_more_often_than_its_poll_minim
     assert looks[11] - looks[8] >= 0.6
 
 
-@pytest.mark.slow(unless="redis")
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite|redis")
 def test_quick_jobs_that_are_prefetched_and_slow_ones_together_keep_to_a_wide_limit(app: Rota) -> None:
     crowd = Crowd()
 

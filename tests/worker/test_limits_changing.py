@@ -104,6 +104,7 @@ def held_by_old_code(url: str, many: int) -> list[str]:
         return [job.id for job in jobs]
 
 
+@pytest.mark.slow
 def test_jobs_of_a_task_that_has_left_a_shared_limit_are_let_out_and_the_others_stay(app: Rota) -> None:
     held_by_old_code(app.url, 210)
     app.task(name="send")(nothing)
@@ -162,6 +163,7 @@ def places(app: Rota) -> dict[tuple[str, str], int]:
 
 
 @pytest.mark.parametrize("former", [None, Limit(5, name="former")], ids=["added", "renamed"])
+@pytest.mark.slow(unless="renamed")
 def test_a_new_limit_counts_what_old_workers_still_run(app: Rota, old: Rota, former: Limit[Any] | None) -> None:
     build = app.task(name="build", concurrency=Limit(1, key=lambda tenant: tenant))(nothing)
     with building(old, concurrency=former) as done:

@@ -12,13 +12,13 @@ import pytest
 from rota import Rota, current_job
 
 
-def test_the_cause_is_logged_once(tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_cause_is_logged_once(shop_db: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.heartbeat._BLOCKED_AFTER", 0.1)
-    with Rota(f"sqlite:///{tmp_path}/shop.db", patience=0.2) as app:
+    with Rota(f"sqlite:///{shop_db}", patience=0.2) as app:
 
         @app.task(name="load")
         def load() -> None:
-            with closing(sqlite3.connect(tmp_path / "shop.db", timeout=60)) as shop:
+            with closing(sqlite3.connect(shop_db, timeout=60)) as shop:
                 shop.execute("begin immediate")
                 current_job().progress(1, 2)
                 while caplog.text.count("the heartbeat cannot reach") < 2 and not current_job().should_stop:

@@ -28,6 +28,7 @@ SHORT = 1.5
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
+@pytest.mark.slow(unless="coroutine-sqlite")
 def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone(
     store_url: str,
     ledger: Path,

@@ -3,26 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
 
 import psycopg
 import pytest
 
 from rota import Rota, State, current_job
 from rota._utils.clock import SECOND
-from support.effects import Connection, connect, conninfo_of, effects, note_effect, ready, transaction
+from support.effects import Connection, connect, conninfo_of, effects, note_effect, transaction
 from support.patience import PATIENCE
-from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture
-def postgres_url(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.tables() as url:
-        yield ready(url)
 
 
 @pytest.mark.parametrize("end", ["commit", "rollback"])
@@ -73,9 +65,9 @@ def test_a_worker_ends_although_task_functions_left_their_transactions_open(
             current_job().finish_within(own)
             kept[current_job().id] = own
 
-        with working(app, shutdown_timeout=0.1):
+        with working(app, shutdown_timeout=0.1) as worker:
             paid, undone = forget.enqueue(), forget.enqueue()
-            eventually(lambda: len(kept) == 2)
+            eventually(lambda: len(worker._dispatcher._transactional._unresolved) == 2)  # both functions have returned
         told = [record for record in caplog.records if "a transaction that is still open at shutdown" in record.getMessage()]
         assert [record.levelname for record in told] == ["WARNING"] * 2
         assert (paid.refresh().status, undone.refresh().status) == (State.RUNNING, State.RUNNING)

@@ -177,6 +177,7 @@ def test_the_promoter_passes_on_when_the_next_stored_schedule_is_due(rig):
     assert reports == [None]
 
 
+@pytest.mark.slow
 def test_a_stream_of_delayed_jobs_shares_its_reads_and_hides_no_new_queue(rig, monkeypatch):
     """Jobs come 100 times a second, and each wakes the worker."""
     calls = Counter()

@@ -14,8 +14,6 @@ from rota.worker.dispatch import fetcher
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
-
 
 @pytest.fixture
 def eager(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -24,6 +22,7 @@ def eager(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("eager")
+@pytest.mark.all_stores
 def test_jobs_that_waited_too_long_are_released_and_keep_their_order(app: Rota, go: threading.Event) -> None:
     ran: list[int] = []
 
@@ -42,6 +41,7 @@ def test_jobs_that_waited_too_long_are_released_and_keep_their_order(app: Rota, 
 
 
 @pytest.mark.usefixtures("eager")
+@pytest.mark.slow
 def test_jobs_are_released_from_a_line_that_moves_slowly(app: Rota, go: threading.Event) -> None:
     @app.task
     def step() -> None:
@@ -71,6 +71,8 @@ def test_jobs_behind_a_task_that_is_known_to_be_slow_are_released_at_once(
 
 
 @pytest.mark.usefixtures("eager")
+@pytest.mark.slow
+@pytest.mark.all_stores
 def test_a_claim_of_large_jobs_is_small_and_the_rest_follow_without_a_poll(app: Rota) -> None:
     claimed: list[int] = []
 

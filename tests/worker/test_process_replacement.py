@@ -18,6 +18,7 @@ from worker import isolated_tasks
 pytestmark = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 
 
+@pytest.mark.slow
 def test_one_that_was_killed_costs_no_attempt(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.process_id.enqueue().wait(PATIENCE).result()

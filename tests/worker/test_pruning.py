@@ -25,6 +25,7 @@ def test_a_slow_search_for_jobs_to_prune_delays_the_next() -> None:
     assert [pruning.rest({State.SUCCEEDED: SECOND}, took) for took in (0.01, 0.5, 10)] == [1, 10, 60]
 
 
+@pytest.mark.slow
 def test_one_prune_deletes_more_than_a_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     intervals = iter([0.0])
     monkeypatch.setattr(pruning, "interval", lambda ages: next(intervals, 3600.0))

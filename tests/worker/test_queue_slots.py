@@ -25,6 +25,7 @@ def gate() -> Iterator[threading.Event]:
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("limit", [None, 20])
+@pytest.mark.slow(unless="20")
 def test_a_full_queue_is_left_to_other_workers(app: Rota, gate: threading.Event, limit: int | None) -> None:
     started: list[str] = []
 
@@ -64,7 +65,7 @@ def test_workers_with_a_full_queue_are_not_the_only_ones_woken(app: Rota) -> Non
             assert short.enqueue().wait(PATIENCE / 2).status is State.SUCCEEDED
 
 
-@pytest.mark.all_stores
+@pytest.mark.slow
 def test_a_queue_with_one_slot_is_worked_off_without_polls(app: Rota) -> None:
     slot = threading.Lock()
 

@@ -35,6 +35,7 @@ def register(app: Rota, name: str, **fields: object) -> str:
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("limit", [None, 1])
+@pytest.mark.slow(unless="sqlite-None|redis-1")
 def test_a_quiet_worker_finishes_its_job_undisturbed_and_starts_no_other(app: Rota, go: threading.Event, limit) -> None:
     began = threading.Event()
 

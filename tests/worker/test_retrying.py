@@ -77,6 +77,8 @@ def test_a_snooze_uses_no_attempt(app: Rota) -> None:
 
 @pytest.mark.parametrize("answer", [None, "abc", float("nan"), -5, 1e18])
 @pytest.mark.all_stores
+@pytest.mark.slow(unless="nan|18")
+@pytest.mark.full(unless="sqlite|18")
 def test_an_absurd_wait_hurts_nobody_else(app: Rota, answer: object) -> None:
     @app.task(retry=lambda attempt, error: answer)
     def bad() -> None:

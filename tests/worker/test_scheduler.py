@@ -30,6 +30,7 @@ def test_a_worker_whose_slots_are_taken_fires() -> None:
 
 @pytest.mark.parametrize("after", [False, True])
 @pytest.mark.parametrize("error", [StoreUnavailable, RuntimeError])
+@pytest.mark.slow(unless="Unavailable-True|Error-False")
 def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: type[Exception], after: bool) -> None:
     clock, plan = Clock(datetime(2030, 1, 1, tzinfo=UTC)), Plan("fire", 1, error("it broke"), after)
     with Rota("memory://", clock=clock) as app:
@@ -44,6 +45,7 @@ def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: typ
 
 
 @pytest.mark.parametrize(("operation", "calls"), [("schedules", 1), ("put_schedules", 0), ("fire", 0)])
+@pytest.mark.slow(unless="fire")
 def test_between_scheduled_runs_a_worker_looks_seldom_and_writes_nothing(operation: str, calls: int) -> None:
     plan = Plan(operation, 1_000, RuntimeError(), after=False)
     with Rota("memory://") as app:

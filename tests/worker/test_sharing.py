@@ -73,6 +73,7 @@ def test_lone_tenant_fills_the_worker_and_its_backlog_delays_nobody(app: Rota) -
             may_end.release(1_000)
 
 
+@pytest.mark.slow
 def test_worker_takes_turns_once_it_meets_a_key_that_no_task_declares(app: Rota) -> None:
     started: list[str] = []
 
@@ -301,12 +302,12 @@ def test_job_that_misses_its_start_under_one_rate_pays_a_slower_one_once(
     assert [limit.left for limit in app.limits() if limit.name == "tokens"] == [70]
 
 
-def test_job_that_finishes_in_its_own_transaction_is_charged(tmp_path) -> None:
-    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
+def test_job_that_finishes_in_its_own_transaction_is_charged(jobs_db) -> None:
+    with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.task(rate=Limit("1/d", name="tokens", burst=100))
         def call() -> None:
-            with closing(sqlite3.connect(tmp_path / "jobs.db")) as connection, connection:
+            with closing(sqlite3.connect(jobs_db)) as connection, connection:
                 connection.execute("begin immediate")
                 current_job().finish_within(connection)
             current_job().spent("tokens", 30)
@@ -316,6 +317,7 @@ def test_job_that_finishes_in_its_own_transaction_is_charged(tmp_path) -> None:
         assert [limit.left for limit in app.limits()] == [70]
 
 
+@pytest.mark.slow
 def test_isolated_job_is_charged() -> None:
     with quota_tasks.app as app:
         quota_tasks.call.enqueue(30)

@@ -75,7 +75,7 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
     def quick() -> None:
         done.append(current_job().id)
 
-    for _ in range(10):
+    for _ in range(3):
         quick.enqueue_many([()] * 300)
         with working(app):
             goal = len(done) + 50
@@ -108,6 +108,7 @@ def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -
     go.set()
 
 
+@pytest.mark.slow
 def test_an_isolated_task_function_is_killed_and_released(isolated: Rota, ledger: Path) -> None:
     with working(isolated, shutdown_timeout=0.2):
         job = isolated_tasks.endless.enqueue(str(ledger))
@@ -128,7 +129,7 @@ def test_an_isolated_task_stops_between_steps(isolated: Rota, ledger: Path) -> N
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 def test_an_isolated_task_that_crashes_after_new_steps_keeps_its_attempts(isolated: Rota, ledger: Path) -> None:
     with working(isolated):
-        assert isolated_tasks.in_steps.enqueue(str(ledger), 3).wait(100).status is State.SUCCEEDED
+        assert isolated_tasks.in_steps.enqueue(str(ledger), 2).wait(100).status is State.SUCCEEDED
 
 
 def test_a_task_function_that_looks_may_end_early_and_is_released(app: Rota) -> None:

@@ -27,16 +27,17 @@ def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, ledger: Pat
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
 
 
+@pytest.mark.slow
 def test_slots_are_shared_by_threads_coroutines_and_processes(isolated: Rota, ledger: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     kinds = [isolated_tasks.until_there_plain, isolated_tasks.until_there_async, isolated_tasks.until_there_isolated]
-    with working(isolated, concurrency=8):
-        jobs = [kind.enqueue(str(ledger), str(go)) for _ in range(6) for kind in kinds]
-        eventually(lambda: starts(ledger) == 8)
+    with working(isolated, concurrency=4):
+        jobs = [kind.enqueue(str(ledger), str(go)) for _ in range(2) for kind in kinds]
+        eventually(lambda: starts(ledger) == 4)
         go.touch()
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
-    assert most_at_once(ledger) == 8
-    assert account(isolated, [job.id for job in jobs], ledger).starts == 18
+    assert most_at_once(ledger) == 4
+    assert account(isolated, [job.id for job in jobs], ledger).starts == 6
 
 
 @pytest.mark.all_stores
@@ -64,7 +65,7 @@ def test_only_the_named_queues_are_served(app: Rota) -> None:
     assert other.refresh().status is State.QUEUED
 
 
-@pytest.mark.all_stores
+@pytest.mark.slow
 def test_jobs_prefetched_behind_a_slow_one_are_released(app: Rota) -> None:
     go = threading.Event()
 

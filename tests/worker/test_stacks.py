@@ -97,6 +97,7 @@ def test_a_timeouts_traceback_is_the_stack_at_that_moment(app, function, innermo
     assert attempt.failure.trace.endswith("TimeoutError: timed out after 0.2 s")
 
 
+@pytest.mark.slow
 def test_a_garbage_collection_while_stacks_are_read_neither_deadlocks_nor_crashes():
     subprocess.run([sys.executable, "-P", Path(__file__).with_name("collecting_stacks.py")], check=True, timeout=60)
 

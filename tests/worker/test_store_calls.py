@@ -85,7 +85,7 @@ class Plan:
 
 
 @pytest.mark.parametrize(("store_url", "operation", "error", "after"), CASES, indirect=["store_url"])
-@pytest.mark.full(unless="before|StoreUnavailable|postgres")
+@pytest.mark.full(unless="before|postgres.*StoreUnavailable")
 def test_a_call_that_fails_once_loses_nothing(
     app: Rota, ledger: Path, operation: str, error: type[Exception], after: bool
 ) -> None:

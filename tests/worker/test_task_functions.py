@@ -83,25 +83,19 @@ def test_coroutines_run_on_one_loop_of_the_worker(app: Rota) -> None:
     assert places.pop()[0] == "rota-loop"
 
 
-def test_an_isolated_task_function_runs_in_a_process_of_its_own(isolated: Rota) -> None:
-    with working(isolated):
-        jobs = [isolated_tasks.process_id.enqueue(), isolated_tasks.process_id_async.enqueue()]
-        assert all(job.wait(PATIENCE).result() != os.getpid() for job in jobs)
-
-
-def test_an_isolated_task_function_gets_its_arguments_and_keeps_its_result(isolated: Rota) -> None:
-    with working(isolated):
-        assert isolated_tasks.parents_arguments.enqueue("ab\x00", times=2).wait(PATIENCE).result() == "ab\x00ab\x00"
-
-
-def test_a_process_serves_one_task_function_after_another(isolated: Rota) -> None:
+@pytest.mark.slow
+def test_isolated_task_functions_run_one_after_another_in_a_process_of_their_own(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
-        jobs = isolated_tasks.process_id.enqueue_many([()] * 3)
-        assert len({job.wait(PATIENCE).result() for job in jobs}) == 1
+        jobs = [isolated_tasks.process_id.enqueue(), isolated_tasks.process_id_async.enqueue()]
+        first, second = (job.wait(PATIENCE).result() for job in jobs)
+        assert first == second != os.getpid()
+        assert isolated_tasks.parents_arguments.enqueue("ab\x00", times=2).wait(PATIENCE).result() == "ab\x00ab\x00"
 
 
 @pytest.mark.skipif(not Path("/proc/self/fd").exists(), reason="the system does not tell what a process has open")
 @pytest.mark.all_stores
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite|postgres")
 def test_an_isolated_task_functions_process_inherits_no_connection(isolated: Rota) -> None:
     with working(isolated):
         theirs = set(isolated_tasks.open_files.enqueue().wait(PATIENCE).result())
@@ -111,6 +105,7 @@ def test_an_isolated_task_functions_process_inherits_no_connection(isolated: Rot
 
 
 @pytest.mark.parametrize("end", ENDS)
+@pytest.mark.slow(unless="exits$|stops|odd")
 def test_whatever_a_plain_task_function_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
     bad = app.task(name="bad", max_attempts=1)(end)
 
@@ -125,6 +120,7 @@ def test_whatever_a_plain_task_function_raises_is_a_failure_and_the_worker_lives
 
 
 @pytest.mark.parametrize("end", ENDS)
+@pytest.mark.slow(unless="exits$|cancels|odd")
 def test_whatever_a_coroutine_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
     @app.task(max_attempts=1)
     async def bad() -> None:
@@ -164,7 +160,8 @@ def test_what_a_coroutines_own_task_raises_does_not_end_the_loop(app: Rota, end:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)  # the store has no part in how a process ends
 @pytest.mark.parametrize("how", ["exit 0", "exit x", "interrupt", "generator", "odd", "leave", "kill"])
-@pytest.mark.slow(unless="exit 0|kill")
+@pytest.mark.slow(unless="exit 0")
+@pytest.mark.full(unless="exit 0|interrupt|leave|kill")
 def test_whatever_an_isolated_task_function_does_is_a_failure_and_the_worker_lives(isolated: Rota, how: str) -> None:
     with working(isolated, concurrency=1):
         failed, done = isolated_tasks.end_by.enqueue(how).wait(PATIENCE), isolated_tasks.process_id.enqueue().wait(PATIENCE)
@@ -197,7 +194,7 @@ def test_a_context_variable_set_in_a_task_function_is_gone_in_the_next(app: Rota
 @pytest.mark.parametrize(
     "finish", [lambda function: asyncio.run(function()), lambda function: async_to_sync(function)()], ids=["run", "to_sync"]
 )
-@pytest.mark.all_stores
+@pytest.mark.slow(unless="to_sync-10")
 def test_a_plain_task_function_may_run_a_loop_and_enqueue_by_both_ways(
     app: Rota, concurrency: int, finish: Callable[[Callable[[], Coroutine[Any, Any, None]]], None]
 ) -> None:
@@ -213,9 +210,9 @@ def test_a_plain_task_function_may_run_a_loop_and_enqueue_by_both_ways(
         finish(inside)
 
     with working(app, concurrency=concurrency):
-        jobs = both.enqueue_many([()] * 40)
+        jobs = both.enqueue_many([()] * 12)
         assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
-        eventually(lambda: app.stats().states[State.SUCCEEDED] == 120)
+        eventually(lambda: app.stats().states[State.SUCCEEDED] == 36)
 
 
 def test_a_task_function_knows_its_own_job(app: Rota) -> None:

@@ -80,6 +80,7 @@ def begun(app: Rota, **options: Any) -> Any:
 
 
 @pytest.mark.all_stores(quick=True)
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_job_goes_on_with_the_version_that_it_began_with(deploy: Deploy, calls: list[str]) -> None:
     old, new = deploy(1), deploy(2)
     waiting, unbegun = begun(old), old.tasks["onboard"].enqueue()
@@ -102,6 +103,7 @@ def test_a_job_that_saved_nothing_under_version_1_gets_the_new_version(app: Rota
 
 
 @pytest.mark.parametrize("coroutine", [False, True])
+@pytest.mark.slow(unless="True")
 def test_a_rollback_costs_a_job_nothing(deploy: Deploy, clock: Clock, calls: list[str], coroutine: bool) -> None:
     options = {"coroutine": coroutine, "at_most_once": True, "max_attempts": 1}
     old, new = deploy(1, **options), deploy(2, **options)
@@ -117,6 +119,7 @@ def test_a_rollback_costs_a_job_nothing(deploy: Deploy, clock: Clock, calls: lis
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("concurrency", [None, 1])
+@pytest.mark.slow(unless="None")
 def test_an_older_worker_leaves_the_task_to_a_newer_one(
     deploy: Deploy, clock: Clock, calls: list[str], concurrency: Any
 ) -> None:

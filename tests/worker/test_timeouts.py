@@ -82,6 +82,7 @@ def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota, start_time
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.slow
 def test_hundreds_of_task_functions_that_end_at_their_limit_cost_no_thread(app: Rota) -> None:
     pause = threading.Event()
 

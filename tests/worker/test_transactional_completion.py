@@ -11,7 +11,7 @@ import pytest
 from rota import LeaseLost, MoveRefused, Retry, Rota, Snooze, State, current_job
 from rota._utils.clock import SECOND
 from rota.tasks.job import Job
-from support.effects import connect, effects, note_effect, prepare, ready, transaction
+from support.effects import connect, effects, note_effect, prepare, transaction
 from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 from worker import completion_tasks
@@ -21,9 +21,9 @@ pytestmark = pytest.mark.all_stores
 
 
 @pytest.fixture
-def store_url(shared_url: str) -> str:
+def store_url(effects_url: str) -> str:
     """Of a store to which a body can have a connection of its own; there is a table for its effects."""
-    return ready(shared_url)
+    return effects_url
 
 
 def warnings_in(caplog: pytest.LogCaptureFixture) -> list[str]:
@@ -355,12 +355,13 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
 
 
 @pytest.mark.parametrize("task", ["pay", "pay_and_fail", "pay_and_leave", "pay_and_hang"])
-@pytest.mark.slow(unless="pay$|fail")
+@pytest.mark.slow(unless="fail")
+@pytest.mark.full(unless="sqlite|pay$")
 def test_a_task_function_in_a_process_of_its_own_finishes_its_job(
     store_url: str, task: str, start_timeout: StartTimeout
 ) -> None:
     completion_tasks.app.url = store_url
-    with completion_tasks.app as app, working(app):
+    with completion_tasks.app as app, working(app, concurrency=1):
         job: Job[int] = app.named(task).enqueue(store_url)
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert job.result() == 7

@@ -15,8 +15,8 @@ REFUSE = "create trigger refuse before insert on rota_history begin select raise
 
 
 @pytest.fixture
-def refusing(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as database:
+def refusing(jobs_db):
+    with Rota(f"sqlite:///{jobs_db}") as app, closing(sqlite3.connect(jobs_db, timeout=30)) as database:
         job = app.task(name="t")(lambda: None).enqueue()
         database.execute(REFUSE)
         yield app, job, database
@@ -50,11 +50,11 @@ def test_the_problem_outlasts_a_worker_that_exits_because_of_it(refusing, monkey
 
 
 @pytest.mark.slow
-def test_a_worker_that_cannot_prune_is_a_problem_until_it_can(tmp_path, monkeypatch):
+def test_a_worker_that_cannot_prune_is_a_problem_until_it_can(jobs_db, monkeypatch):
     monkeypatch.setattr(pruning, "MIN_INTERVAL", 0.05)
     monkeypatch.setattr(pruning, "MAX_INTERVAL", 0.05)
-    url = f"sqlite:///{tmp_path}/jobs.db"
-    with Rota(url, keep_succeeded=0.01) as app, closing(sqlite3.connect(tmp_path / "jobs.db", timeout=30)) as database:
+    url = f"sqlite:///{jobs_db}"
+    with Rota(url, keep_succeeded=0.01) as app, closing(sqlite3.connect(jobs_db, timeout=30)) as database:
         app.task(name="t")(lambda: None).enqueue()
         database.execute(REFUSE.replace("insert", "delete"))
         with working(app):

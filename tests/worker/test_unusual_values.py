@@ -74,6 +74,8 @@ BODIES = {
 
 @pytest.mark.parametrize("body", BODIES)
 @pytest.mark.all_stores
+@pytest.mark.slow(unless="nul|huge|exits|surrogate")
+@pytest.mark.full(unless="sqlite|nul|huge|surrogate")
 def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(app: Rota, body: str) -> None:
     bad = app.task(name="bad", max_attempts=1)(BODIES[body])
 
@@ -99,6 +101,8 @@ def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(ap
     "payload", ['{"number":', "[]", "", "null", '{"number": "seven"}', '{"*": 5}', '{"other": 1}', "\\x00"]
 )
 @pytest.mark.all_stores
+@pytest.mark.slow(unless="null|seven")
+@pytest.mark.full(unless="sqlite|x00|-$")
 def test_a_payload_that_cannot_be_read_fails_its_job_readably(app: Rota, payload: str) -> None:
     @app.task
     def add(number: int) -> None: ...
@@ -123,6 +127,7 @@ class Evil:
 
 
 @pytest.mark.parametrize("value", [object(), {1: Evil()}, {"a": threading.Lock()}, "x" * 2_000, b"\xff" * 3_000])
+@pytest.mark.slow(unless="value[01]")
 def test_a_result_that_cannot_be_stored_does_not_run_the_work_again(store_url: str, value: object) -> None:
     times = []
     with Rota(store_url, max_payload=1_000) as app:

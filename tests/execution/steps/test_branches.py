@@ -117,6 +117,7 @@ def test_a_wait_without_company_suspends_at_once(job):
 
 
 @pytest.mark.parametrize(("timeout", "held"), [(None, 60), (1000, 60), (20, 18)])
+@pytest.mark.slow(unless="20-18")
 def test_a_busy_branch_holds_a_wait_for_a_minute_or_until_shortly_before_the_timeout(job, timeout, held):
     job.run.attempt.deadline = timeout and job.stopwatch.seconds + timeout
     job.run.attempt.flow = threading.current_thread()

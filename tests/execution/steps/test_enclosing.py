@@ -79,8 +79,8 @@ def shop(request, tmp_path):
 
 
 @pytest.fixture
-def apart(tmp_path):
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def apart(tmp_path, jobs_db):
+    with Rota(f"sqlite:///{jobs_db}") as app:
         yield Shop(app, f"sqlite:///{tmp_path}/shop.db")
 
 
@@ -98,6 +98,7 @@ pytestmark = pytest.mark.all_stores
 
 
 @each_way
+@pytest.mark.slow(unless="error")
 def test_a_resource_that_a_step_opens_commits_with_that_step(apart, how):
     def order() -> None:
         current_job().step("reserve", apart.write, "reserved")
@@ -125,6 +126,8 @@ def test_a_step_whose_commit_fails_is_not_saved(apart):
 
 @each_way
 @pytest.mark.parametrize("reach", ["get", "argument", "closure", "partial", "row"])
+@pytest.mark.slow(unless="closure-error|(partial|row)-wait")
+@pytest.mark.full(unless="sqlite|get")
 def test_a_step_that_uses_the_jobs_session_is_saved_in_its_transaction(shop, how, reach):
     with shop.sessions.begin() as session:
         session.add(Event(id=100, name="new"))
@@ -213,8 +216,9 @@ def test_a_value_of_another_library_gets_a_warning_if_it_can_commit(apart, can_c
     assert len(apart.run(lambda: current_job().step("use", lambda own: None, unit.get()))[2]) == can_commit
 
 
-def test_a_session_that_never_commits_cannot_keep_a_job_from_waiting_for_ever(tmp_path):
-    with Rota(url := f"sqlite:///{tmp_path}/shop.db") as app:
+@pytest.mark.slow
+def test_a_session_that_never_commits_cannot_keep_a_job_from_waiting_for_ever(shop_db):
+    with Rota(url := f"sqlite:///{shop_db}") as app:
         shop = Shop(app, url)
         shop.db = app.resource(lambda: shop.sessions(), per="job")
 
@@ -252,6 +256,7 @@ def test_a_step_that_commits_by_itself_gets_none(apart):
 
 
 @pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.slow(unless="True")
 def test_a_step_that_may_have_written_unseen_gets_one_at_the_rollback(apart, fails):
     def order() -> None:
         apart.db.get().add(row := Event(name="new"))
@@ -284,6 +289,7 @@ def test_a_write_outside_steps_before_a_wait_gets_a_warning(apart):
 
 @pytest.mark.parametrize("in_step", [False, True])
 @pytest.mark.parametrize("savepoint", [False, True])
+@pytest.mark.slow(unless="False-True|True-False")
 def test_a_caught_error_that_has_aborted_the_transaction_fails_the_attempt(shop, in_step, savepoint):
     def write() -> None:
         session = shop.db.get()
@@ -454,6 +460,8 @@ def _flaky(shop, failures):
 
 @pytest.mark.parametrize("opened", ["by the step", "before", "within"])
 @pytest.mark.parametrize(("failures", "status", "rows"), [(2, "succeeded", ["pay", "ship"]), (3, "failed", [])])
+@pytest.mark.slow(unless="2.*before|3.*within")
+@pytest.mark.full(unless="sqlite|2.*before|3.*within")
 def test_a_failed_attempt_of_a_step_leaves_no_writes(shop, opened, failures, status, rows):
     def flow():
         job = current_job()

@@ -35,8 +35,8 @@ class Replica:
 
 
 @pytest.fixture
-def replica(tmp_path):
-    return Replica(tmp_path / "jobs.db")
+def replica(jobs_db):
+    return Replica(jobs_db)
 
 
 @pytest.fixture

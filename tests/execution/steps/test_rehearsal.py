@@ -173,25 +173,26 @@ def threaded(change: str, calls: list[str]) -> Callable[[int], Any]:
     return flow
 
 
-def fill(app: Rota, jobs: int) -> None:
-    """Begin a job each day."""
+def fill(app: Rota, jobs: int, days: int = 1) -> None:
+    """Begin jobs so many days apart."""
     for user in range(jobs):
         app.tasks["flow"].enqueue(user)
-        drain_through(app, days=1)
+        drain_through(app, days=days)
 
 
-CHANGES = {"reword": 20, "insert": 20, "remove": 20, "require": 20, "rename": 7, "append": 0, "sleep": 0, "default": 0}
+CHANGES = {"reword": 3, "insert": 3, "remove": 3, "require": 3, "rename": 1, "append": 0, "sleep": 0, "default": 0}
 
 
 @pytest.mark.parametrize(
     "change", [pytest.param(each, marks=[pytest.mark.all_stores] * (each == "rename")) for each in CHANGES]
 )
+@pytest.mark.slow(unless="rename")
 def test_it_predicts_which_jobs_a_change_fails(release: Releases, change: str) -> None:
     calls: list[str] = []
-    fill(release(onboarding("", [])), 20)
+    fill(release(onboarding("", [])), 3, days=6)  # one in each week
     app = release(onboarding(change, calls))
     predicted = {job.id: job.verdict for job in rehearsed(app)}
-    assert Counter(predicted.values()) == Counter(fails=CHANGES[change], ok=20 - CHANGES[change])
+    assert Counter(predicted.values()) == Counter(fails=CHANGES[change], ok=3 - CHANGES[change])
     assert calls == []
     versioned = release(onboarding(change, calls, versioned=True), version=2)
     assert {(job.version, job.verdict) for job in rehearsed(versioned)} == {(1, "ok")}
@@ -199,6 +200,7 @@ def test_it_predicts_which_jobs_a_change_fails(release: Releases, change: str) -
 
 
 @pytest.mark.parametrize("change", ["reword", "insert", "remove"])
+@pytest.mark.slow(unless="insert")
 def test_it_predicts_the_warnings_of_a_task_that_is_not_strict(release: Releases, change: str, caplog: Any) -> None:
     fill(release(onboarding("", [])), 2)
     app = release(onboarding(change, []), strict_steps="off")
@@ -213,6 +215,8 @@ def test_it_predicts_the_warnings_of_a_task_that_is_not_strict(release: Releases
     ("flow", "change", "failing"),
     [(concurrent, "", 0), (concurrent, "b 1", 5), (concurrent, "b 2", 3), (concurrent, "last", 2), (threaded, "b 2", 3)],
 )
+@pytest.mark.slow
+@pytest.mark.full(unless="b 2|--0")
 def test_it_predicts_branches_and_races(release: Releases, flow: Any, change: str, failing: int) -> None:
     calls: list[str] = []
     fill(release(flow("", [])), 5)
@@ -309,6 +313,8 @@ def test_a_job_without_steps_has_only_its_arguments_checked(release: Releases) -
 
 @pytest.mark.all_stores
 @pytest.mark.parametrize("options", [{}, {"timeout": "1h"}, {"fail_fast": True}], ids=str)
+@pytest.mark.slow(unless="{}")
+@pytest.mark.full(unless="sqlite|timeout")
 def test_the_calls_of_a_pending_gather_are_compared(release: Releases, options: dict[str, Any]) -> None:
     def square(number: int) -> int:
         return 1 // number
@@ -420,6 +426,7 @@ def test_an_isolated_task_is_replayed_here_with_a_warning(release: Releases, cap
     assert "flow is isolated, but the rehearsal runs its code outside steps in this process" in caplog.messages
 
 
+@pytest.mark.slow
 def test_a_running_job_is_judged_and_goes_on(release: Releases) -> None:
     calls, go_on = [], threading.Event()
 
@@ -448,6 +455,7 @@ def in_thread(action: Callable[[], object]) -> None:
 @pytest.mark.parametrize(
     "write", ["enqueue", "async", "thread", "other app", "connection", "signal", "cancel", "pause", "mail", "mail later"]
 )
+@pytest.mark.slow(unless="async|thread|connection|pause|mail")
 def test_a_write_outside_steps_is_refused_and_reported(release: Releases, write: str, tmp_path: Path) -> None:
     def on_connection() -> None:
         with closing(sqlite3.connect(":memory:")) as connection, app.within(connection):
@@ -477,6 +485,7 @@ def test_a_write_outside_steps_is_refused_and_reported(release: Releases, write:
 
 @pytest.mark.parametrize("prefix", ["", "a"], ids=["sync", "async"])
 @pytest.mark.parametrize("write", ["enqueue_many", "save_schedule", "signal", "post", "cancel"])
+@pytest.mark.slow(unless="async")
 def test_a_write_through_another_app_is_refused(release: Releases, write: str, prefix: str) -> None:
     """Unlike that of the rehearsing app, its store accepts writes."""
     other = release.waiting(sleeper)
@@ -579,6 +588,7 @@ def test_a_task_that_hangs_is_not_judged_and_cannot_write_later(
     assert app.jobs(task="x") == []
 
 
+@pytest.mark.slow
 def test_a_task_that_keeps_hanging_is_given_up(release: Releases) -> None:
     async def flow(user: int) -> None:
         await asyncio.sleep(30)
@@ -614,6 +624,8 @@ def _reading(kind: type, *, pause: bool) -> Callable[[], None]:
     ("pause", "unread", "verdict"),
     [(False, [2], "ok"), (False, ["x"], "fails"), (False, [2, "x"], "unjudged"), (True, [2], "ok"), (True, ["x"], "unjudged")],
 )
+@pytest.mark.slow(unless="fails|True")
+@pytest.mark.full(unless="sqlite|fails")
 def test_unread_messages_are_checked(release: Releases, pause: bool, unread: list[object], verdict: str) -> None:
     old = release.waiting(_reading(object, pause=pause))
     [job] = old.jobs()

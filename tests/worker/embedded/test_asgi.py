@@ -45,6 +45,7 @@ def test_the_worker_works_within_the_life_that_exists_already(app: Rota) -> None
     assert told == ["inner begins", "ran", "inner ends"]
 
 
+@pytest.mark.slow
 def test_the_lives_of_two_apps_nest(app: Rota) -> None:
     other = Rota("memory://")
 
@@ -96,6 +97,7 @@ def test_a_mistake_keeps_the_server_from_starting(app: Rota) -> None:
         app.lifespan(queues=["mail"])
 
 
+@pytest.mark.slow
 def test_one_lifespan_serves_several_lives(app: Rota) -> None:
     @app.task
     def quick() -> None: ...

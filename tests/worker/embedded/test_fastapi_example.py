@@ -41,7 +41,7 @@ def webhook() -> Iterator[tuple[str, list[Any]]]:
         server.shutdown()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_its_own_test_passes_and_leaves_nothing(request: pytest.FixtureRequest, tmp_path: Path) -> None:
     with fresh_database("postgres", request, tmp_path) as url:
         command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "examples/fastapi"]

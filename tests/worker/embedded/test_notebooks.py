@@ -48,7 +48,6 @@ def kernel() -> Iterator[tuple[Run, Callable[[], None]]]:
         manager.shutdown_kernel(now=True)
 
 
-@pytest.mark.all_stores
 def test_cells_that_run_again(run: Run, store_url: str) -> None:
     if store_url.startswith("memory:"):
         pytest.skip("two apps never share a memory store")
@@ -65,6 +64,7 @@ def test_cells_that_run_again(run: Run, store_url: str) -> None:
     run(app + TASK.format(6) + START + CHECK.format(6) + "assert mailer.alive")
 
 
+@pytest.mark.full
 def test_a_kernel_without_a_path_keeps_its_jobs_to_itself_and_over_a_restart(run: Run, shared_url: str) -> None:
     app = APP.format(shared_url)
     run(app + TASK.format(2) + START)

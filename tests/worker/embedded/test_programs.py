@@ -56,6 +56,7 @@ def test_outcomes_are_reported_once(programs: Programs, words: tuple[str, ...], 
 @pytest.mark.parametrize("word", ["stay", "async"])
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGTERM, 143), (signal.SIGINT, -signal.SIGINT)])
 @pytest.mark.slow
+@pytest.mark.full(unless="143|async")
 def test_a_terminated_script_releases_its_running_jobs(
     programs: Programs, word: str, number: signal.Signals, status: int
 ) -> None:
@@ -101,6 +102,8 @@ def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> 
 @pytest.mark.parametrize(
     ("programs", "number"), [("sqlite", signal.SIGINT), ("postgres", signal.SIGTERM)], indirect=["programs"]
 )
+@pytest.mark.slow
+@pytest.mark.full(unless="postgres")
 def test_a_server_for_asgi_ends_with_its_worker(programs: Programs, number: signal.Signals) -> None:
     with Rota(programs.url) as app:
         server = programs.python(*UVICORN, "embedded_asgi:web")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import signal
+import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import suppress
@@ -71,7 +72,7 @@ class Supervised:
     """A `rota worker` with processes under it, or without; what all of them say goes to one log."""
 
     def __init__(
-        self, folder: Path, url: str, *options: str, app: str, before: tuple[str, ...], module: str, **more: str
+        self, folder: Path, url: str, *options: str, app: str, before: tuple[str, ...], module: str, cold: bool, **more: str
     ) -> None:
         self._log = folder / f"worker-{len(list(folder.glob('worker-*.log')))}.log"
         environment = {key: value for key, value in os.environ.items() if not key.startswith(("ROTA_", "NOTIFY_", "WATCHDOG_"))}
@@ -83,7 +84,9 @@ class Supervised:
         } | more
         command = [*before, sys.executable, "-m", module, "worker", "--app", app, "--lease", "5s", "--poll", "1s", *options]
         with self._log.open("ab") as output:
-            self._process = warm.Popen(command, cwd=folder, env=environment, stdout=output, stderr=output)
+            self._process = (subprocess if cold else warm).Popen(
+                command, cwd=folder, env=environment, stdout=output, stderr=output
+            )
 
     @property
     def pid(self) -> int:
@@ -134,9 +137,16 @@ class Yard:
         (folder / "shop.py").write_text(SHOP)
 
     def start(
-        self, *options: str, app: str = "shop:app", before: tuple[str, ...] = (), module: str = "rota", **more: str
+        self,
+        *options: str,
+        app: str = "shop:app",
+        before: tuple[str, ...] = (),
+        module: str = "rota",
+        cold: bool = False,
+        **more: str,
     ) -> Supervised:
-        started = Supervised(self.folder, self.url, *options, app=app, before=before, module=module, **more)
+        cold = cold or module != "rota"  # such a module changes Python before it imports Rota
+        started = Supervised(self.folder, self.url, *options, app=app, before=before, module=module, cold=cold, **more)
         self._started.append(started)
         return started
 

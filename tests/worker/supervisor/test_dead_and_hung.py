@@ -24,6 +24,7 @@ both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 
 @both
+@pytest.mark.full(unless="sqlite")
 def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(yard: Yard, app: Rota) -> None:
     job = app.named("until").enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "2", "--lease", "10m")

@@ -47,6 +47,7 @@ def early(yard: Yard) -> Early:
 
 
 @pytest.mark.parametrize("at", ["rota.cli.group", "rota.worker.supervisor.supervisor"])
+@pytest.mark.full(unless="group")
 def test_a_hang_up_ends_no_supervisor(yard: Yard, app: Rota, early: Early, at: str) -> None:
     parent = early("--processes", "1", number=signal.SIGHUP, at=at)
     parent.said("rolling restart: done")
@@ -116,6 +117,7 @@ def test_the_end_of_its_terminal_stops_it(yard: Yard, app: Rota, seated: Early, 
 
 
 @pytest.mark.parametrize("options", [(), ("--processes", "1")], ids=["lone", "supervised"])
+@pytest.mark.full(unless="supervised")
 def test_with_nohup_it_goes_on(yard: Yard, app: Rota, seated: Early, options: tuple[str, ...]) -> None:
     parent = seated(*options, how="nohup")
     yard.working(1)

@@ -83,6 +83,7 @@ def test_what_is_due_while_its_successor_cannot_start_goes_on_working(yard: Yard
 
 @pytest.mark.slow
 @pytest.mark.parametrize("end", ["finish", "SIGTERM", "SIGHUP"])
+@pytest.mark.full(unless="finish|SIGTERM")
 def test_a_recycled_process_keeps_its_job_until_it_ends_or_a_signal_comes(yard: Yard, app: Rota, end: str) -> None:
     parent = yard.start("--max-jobs", "1", "--shutdown-timeout", "0")
     [first] = yard.working(1)

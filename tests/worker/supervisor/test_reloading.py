@@ -90,6 +90,7 @@ def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
 
 
+@pytest.mark.full
 def test_one_that_does_not_load_at_the_start_is_no_end_either(yard: Yard, package: Path, app: Rota) -> None:
     (package / "words.py").write_text("GREETING = \n")
     parent = yard.start("--reload", "--processes", "2", app="stall.tasks:app")

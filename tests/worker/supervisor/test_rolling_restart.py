@@ -24,16 +24,16 @@ DONE = "rolling restart: done, every worker is a new process"
 @pytest.mark.slow
 def test_one_after_another_is_replaced_while_jobs_run_to_their_end(yard: Yard, app: Rota) -> None:
     go = yard.folder / "go"
-    jobs = app.named("until").enqueue_many([(str(go),)] * 3)
-    parent = yard.start("--processes", "3", "--concurrency", "1")
-    before = yard.working(3)
-    eventually(lambda: starts(yard.ledger) == 3)
+    jobs = app.named("until").enqueue_many([(str(go),)] * 2)
+    parent = yard.start("--processes", "2", "--concurrency", "1")
+    before = yard.working(2)
+    eventually(lambda: starts(yard.ledger) == 2)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
-    assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "2", "3"]
+    assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "2"]
     go.touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
-    assert not {*before} & {*yard.working(3)}
+    assert not {*before} & {*yard.working(2)}
     assert {job.attempt for job in jobs} == {1}
     assert parent.stopped() == 0
 
@@ -89,8 +89,8 @@ def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
 
 @pytest.mark.slow
 def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "3")
-    yard.working(3)
+    parent = yard.start("--processes", "2")
+    yard.working(2)
     parent.send(signal.SIGHUP)
     parent.said("is being replaced")
     children = parent.processes()
@@ -99,7 +99,7 @@ def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
     assert app.workers() == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2")
     yard.working(2)
@@ -116,6 +116,7 @@ def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota)
 
 @pytest.mark.slow
 @both
+@pytest.mark.full(unless="sqlite")
 def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(yard: Yard, app: Rota) -> None:
     parent = yard.start("--processes", "2")
     yard.working(2)
@@ -126,7 +127,7 @@ def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(
     def enqueued_until_done() -> bool:
         nonlocal fewest
         fewest = min(fewest, len(app.workers()))
-        ids.extend(job.id for job in app.named("quick").enqueue_many([()] * 20))
+        ids.extend(job.id for job in app.named("quick").enqueue_many([()] * 5))
         return DONE in parent.log
 
     eventually(enqueued_until_done, within=PATIENCE)
@@ -136,22 +137,22 @@ def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(
     assert parent.stopped() == 0
 
 
-@pytest.mark.slow
-def test_four_deploys_during_one_job_use_up_no_attempt(yard: Yard, app: Rota) -> None:
-    job = app.named("until").using(max_attempts=3).enqueue(str(yard.folder / "go"))
+@pytest.mark.full
+def test_two_deploys_during_one_job_use_up_no_attempt(yard: Yard, app: Rota) -> None:
+    job = app.named("until").using(max_attempts=1).enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "1", "--shutdown-timeout", "0.1s")
-    for deploy in range(1, 5):
+    for deploy in (1, 2):
         eventually(lambda deploy=deploy: starts(yard.ledger) == deploy, within=PATIENCE)
         parent.send(signal.SIGHUP)
         parent.said(DONE, times=deploy)
-    eventually(lambda: starts(yard.ledger) == 5, within=PATIENCE)
+    eventually(lambda: starts(yard.ledger) == 3, within=PATIENCE)
     (yard.folder / "go").touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
-    assert (job.attempt, job.row.excused) == (1, 4)
+    assert (job.attempt, job.row.excused) == (1, 2)
     assert parent.stopped() == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_restart_frees_the_permits_of_released_jobs(yard: Yard, app: Rota) -> None:
     jobs = app.named("single").enqueue_many([(str(yard.folder / "go"),)] * 2)
     parent = yard.start("--processes", "2", "--shutdown-timeout", "0.1s")

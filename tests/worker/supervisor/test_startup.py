@@ -24,6 +24,7 @@ def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(yard: 
 
 
 @pytest.mark.parametrize("named", ["no_such_module:app", ".\\\\workers.py", "shop:nothing", "shop:SHOP_URL", ""])
+@pytest.mark.full(unless="no_such|nothing")
 def test_an_app_that_is_not_there_is_wrong_usage(yard: Yard, named: str) -> None:
     parent = yard.start("--processes", "2", app=named)
     assert parent.wait() == 2
@@ -58,7 +59,7 @@ def test_closed_standard_streams_are_no_trouble(yard: Yard, app: Rota) -> None:
     assert parent.stopped() == 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_processes_that_start_on_a_full_server_wait_for_it(tmp_path: Path) -> None:
     server = PostgresServer(max_connections="24")
     try:

@@ -22,13 +22,15 @@ both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 
 @both
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite")
 def test_so_many_workers_share_the_jobs_and_end_together(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "3", "--name", "front", "--concurrency", "2")
-    pids = yard.working(3)
-    assert sorted(row.name for row in app.workers()) == ["front-1", "front-2", "front-3"]
+    parent = yard.start("--processes", "2", "--name", "front", "--concurrency", "2")
+    pids = yard.working(2)
+    assert sorted(row.name for row in app.workers()) == ["front-1", "front-2"]
     assert sorted(pids) == sorted(process.pid for process in parent.processes())
-    jobs = app.named("until").enqueue_many([(str(yard.folder / "go"),)] * 6)
-    eventually(lambda: starts(yard.ledger) == 6)
+    jobs = app.named("until").enqueue_many([(str(yard.folder / "go"),)] * 4)
+    eventually(lambda: starts(yard.ledger) == 4)
     assert {line.pid for line in lines(yard.ledger)} == set(pids)
     (yard.folder / "go").touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
@@ -38,7 +40,7 @@ def test_so_many_workers_share_the_jobs_and_end_together(yard: Yard, app: Rota) 
     assert account(app, [job.id for job in jobs], yard.ledger).repeated == {}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_up(yard: Yard, app: Rota) -> None:
     good, odd, more = app.named("quick").enqueue(), app.send("no.such.task"), app.named("quick").enqueue()
     parent = yard.start("--processes", "2")
@@ -51,7 +53,7 @@ def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_
 
 @pytest.mark.slow
 def test_the_supervisor_runs_none_of_the_apps_code_and_stays_small(yard: Yard) -> None:
-    parent = yard.start("--processes", "1")
+    parent = yard.start("--processes", "1", cold=True)
     yard.working(1)
     assert parent.pid not in yard.loaded()
     assert not any(".db" in file.path for file in psutil.Process(parent.pid).open_files())
@@ -89,6 +91,7 @@ def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.slow
+@pytest.mark.full(unless="15")
 def test_running_jobs_may_end_within_the_time_of_a_stop(yard: Yard, app: Rota, number: int) -> None:
     job = app.named("until").enqueue(str(yard.folder / "go"))
     parent = yard.start("--processes", "2")
@@ -116,7 +119,7 @@ def test_a_signal_to_the_whole_group_counts_once(yard: Yard, app: Rota) -> None:
     assert "Traceback" not in parent.log
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_job_due_in_an_hour_keeps_nobody(yard: Yard, app: Rota) -> None:
     job = app.named("quick").using(delay=3600).enqueue()
     parent = yard.start("--processes", "2", "--shutdown-timeout", "10m")

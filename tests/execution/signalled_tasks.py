@@ -1,0 +1,54 @@
+"""Isolated tasks that a signal interrupts."""
+
+import multiprocessing
+import signal
+import sys
+import time
+from pathlib import Path
+
+from rota import Rota, SoftTimeout
+
+app = Rota("memory://")
+
+# A soft timeout is held until the task has entered its `try`.
+if multiprocessing.parent_process() is not None:
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+
+
+def sleep_until_soft_timeout() -> None:
+    try:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGUSR1])
+        time.sleep(600)
+    finally:
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+
+
+@app.task(isolated=True, soft_timeout=0.05, timeout=60, keep_result=True, max_attempts=1)
+def sleep(then: str) -> str:
+    try:
+        sleep_until_soft_timeout()
+    except SoftTimeout:
+        if then == "raise":
+            raise
+        if then == "hang":
+            time.sleep(600)
+        return "cleaned up"
+    return "slept"
+
+
+@app.task(isolated=True, soft_timeout=0.05)
+def sleep_carelessly() -> None:
+    try:
+        sleep_until_soft_timeout()
+    except Exception:
+        return
+
+
+@app.task(isolated=True, max_attempts=1)
+def handle(path: str) -> None:
+    signal.signal(signal.SIGUSR2, lambda *_: sys.exit())
+    try:
+        Path(path).write_text("started")
+        time.sleep(600)
+    except SystemExit:
+        Path(path).write_text("handled")
