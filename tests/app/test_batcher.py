@@ -224,6 +224,7 @@ def test_an_error_of_a_call_reaches_its_caller(door: AsyncBatcher) -> None:
         asyncio.run(door.run(call))
 
 
+@pytest.mark.slow
 def test_many_callers_share_few_transactions_on_every_store(app: Rota) -> None:
     groups: list[int] = []
     insert = app._client.batcher._insert

@@ -52,6 +52,7 @@ def test_correct_programs_get_no_warning(monkeypatch, caplog):
     assert caplog.messages == []
 
 
+@pytest.mark.slow
 def test_the_first_line_of_a_worker_has_the_absolute_path_of_its_file(monkeypatch, tmp_path, caplog):
     caplog.set_level(logging.INFO, "rota")
     with Rota("sqlite:///jobs.db?timeout=20") as app:

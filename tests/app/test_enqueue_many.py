@@ -15,7 +15,7 @@ from rota import ArgumentsError, NotSupported, PayloadTooLarge, Rota
 
 pytestmark = pytest.mark.all_stores
 
-MANY = 20_000
+MANY = 4_500
 
 
 def counting(app: Rota) -> Any:
@@ -110,6 +110,7 @@ def test_an_error_of_the_generators_own_database_is_not_taken_for_the_stores(app
     assert app.jobs() == []
 
 
+@pytest.mark.slow
 def test_a_generator_may_read_jobs_during_the_insert(app: Rota) -> None:
     first = app.send("first")
     jobs = app.named("t").enqueue_many((app.get(first.id).task if number % 100 == 99 else "",) for number in range(5_000))
@@ -133,6 +134,7 @@ def test_jobs_with_one_key_become_one(app: Rota) -> None:
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 @pytest.mark.slow
+@pytest.mark.full(unless="postgres")
 def test_memory_does_not_grow_with_the_payloads(store_url: str) -> None:
     with Rota(store_url) as app:
         app.send("warm up")

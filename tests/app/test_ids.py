@@ -46,6 +46,7 @@ def test_ids_stay_ordered_when_the_clock_steps_back(monkeypatch):
     assert made == sorted(set(made))
 
 
+@pytest.mark.slow
 def test_children_of_a_fork_in_c_make_different_ids():
     made = subprocess.run([sys.executable, "-c", FORKED_IN_C], capture_output=True, text=True, check=True).stdout.split()
     assert len(set(made)) == 400
@@ -53,6 +54,7 @@ def test_children_of_a_fork_in_c_make_different_ids():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
+@pytest.mark.full(unless="sqlite")
 def test_every_job_enqueued_under_uwsgi_is_stored(kind, request, tmp_path):
     with ready_url(kind, request, tmp_path) as url, socket.create_server(("127.0.0.1", 0)) as listener:
         command = [Path(sys.executable).with_name("pyuwsgi"), "--http-socket", f"fd://{listener.fileno()}", "--master"]

@@ -161,6 +161,7 @@ def test_assertions_compare_how_long_a_key_lasts(memory: Rota) -> None:
             assert_enqueued(charge.using(key_until=other), 2)
 
 
+@pytest.mark.slow
 def test_a_move_takes_along_the_keys_of_jobs_that_are_gone(urls: tuple[str, str]) -> None:
     with Rota(urls[0]) as app:
         first = app.named("charge").using(**ONCE).enqueue()

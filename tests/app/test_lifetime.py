@@ -53,6 +53,8 @@ def test_an_app_outlives_the_loops_that_use_it(app: Rota) -> None:
     assert {job.id for job in asyncio.run(app.ajobs())} == ids
 
 
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite|redis")
 def test_thirty_two_threads_share_an_app(store_url: str) -> None:
     with Rota(store_url) as app:
         ran: list[int] = []

@@ -143,6 +143,7 @@ except DriverMissing as error:
 """
 
 
+@pytest.mark.slow
 def test_a_missing_driver_names_what_to_install() -> None:
     done = subprocess.run([sys.executable, "-c", WITHOUT_DRIVER], capture_output=True, text=True, check=True)
     assert "pip install 'rota[postgres]'" in done.stdout

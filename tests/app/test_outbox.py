@@ -124,6 +124,7 @@ def test_a_job_reaches_redis_with_the_commit_and_never_without(tmp_path: Path, d
         assert app.get(id).status is State.SUCCEEDED
 
 
+@pytest.mark.full(unless="postgres")
 def test_a_worker_killed_before_it_hands_a_job_on_loses_none(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     id = shop.order("commit")
@@ -168,6 +169,7 @@ def test_jobs_wait_in_the_outbox_while_redis_is_unavailable(tmp_path: Path, data
         assert [job.id for job in app.jobs()] == [id]
 
 
+@pytest.mark.full(unless="postgres")
 def test_what_redis_lost_is_handed_on_again_and_the_rest_left_alone(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     lost, kept = shop.order("commit"), shop.order("commit")

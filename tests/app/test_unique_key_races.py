@@ -60,6 +60,8 @@ app.close()
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.slow
+@pytest.mark.full(unless="sqlite")
 def test_processes_of_threads_that_enqueue_one_key_at_once_make_one_job(store_url: str) -> None:
     command = [sys.executable, "-c", RACER, store_url, str(THREADS), str(ROUNDS)]
     pipe = subprocess.PIPE

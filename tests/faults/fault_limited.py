@@ -25,9 +25,12 @@ PER_SECOND = 8
 
 
 @app.task(name="pair", retry=0, concurrency=2, max_attempts=50)
-def pair() -> None:
+def pair(until: str = "") -> None:
+    """Given a path, run until there is a file at it."""
     with noted(LEDGER):
         time.sleep(NAP)
+        while until and not os.access(until, os.F_OK):
+            time.sleep(NAP)
 
 
 @app.task(name="shared one", retry=0, concurrency=Limit(3, name="shared"), max_attempts=50)

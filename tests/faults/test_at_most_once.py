@@ -29,6 +29,7 @@ def start_counts(ledger: Path) -> Counter[str]:
 
 
 @pytest.mark.all_stores
+@pytest.mark.full(unless="sqlite")
 def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
     ids = [job.id for job in jobs]

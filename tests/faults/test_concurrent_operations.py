@@ -60,6 +60,7 @@ LIMITED = ("pair", "shared one", "shared two", "tenant")
 
 
 @pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
+@pytest.mark.full
 def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
     app: Rota, fleet: Fleet, postgres_server: PostgresServer, ledger: Path
 ) -> None:

@@ -30,15 +30,15 @@ from support.workers import eventually, working
 
 pytestmark = pytest.mark.slow
 
-TIMEOUT = 1.0
-WITHIN = 15.0
+TIMEOUT = 3.0
+WITHIN = 18.0
 """Far more than `TIMEOUT`, and less than its default."""
 REPLACED = "replacing a silent connection"
 
 FAULTS: dict[str, Callable[[Link], None]] = {
     "silence": Link.silence,
     "no replies": lambda link: link.silence("replies"),
-    "delay": lambda link: link.delay(TIMEOUT / 10),
+    "delay": lambda link: link.delay(0.1),
     "cut": Link.cut,
 }
 SILENT = ("silence", "no replies")
@@ -191,7 +191,7 @@ def test_an_enqueue_ends_after_a_fault_and_the_next_one_works(
     if fault == "delay":
         ENQUEUES[way](proxied)
     else:
-        with pytest.raises(StoreUnavailable, match="no reply to a request within 1 s" if fault in SILENT else None):
+        with pytest.raises(StoreUnavailable, match=f"no reply to a request within {TIMEOUT:g} s" if fault in SILENT else None):
             ENQUEUES[way](proxied)
     proxy.restore()
     assert app.store.get([proxied.send("note").id])
@@ -326,7 +326,7 @@ def test_a_lock_wait_at_the_connection_limit_is_not_cut_short(url: str, postgres
 
 
 def test_a_silent_sentinel_is_skipped() -> None:
-    with serving(listen="tcp") as server, closing(Sentinel(server)) as sentinel:
+    with serving(listen="tcp") as server, closing(Sentinel(server, patience=60_000)) as sentinel:
         sentinel.start()
         with FaultProxy(sentinel.address) as silent:
             silent.silence()

@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.all_stores
 @pytest.mark.timeout(300)
+@pytest.mark.full(unless="sqlite")
 def test_the_neighbours_of_several_crashing_jobs_succeed_with_three_attempts(app: Rota, fleet: Fleet) -> None:
     assert fleet.program("fault_crashing").wait() == 0
     for _ in range(20):

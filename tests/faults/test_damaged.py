@@ -94,6 +94,7 @@ def check_results(app: Rota, ended: Sequence[tuple[Job[object], Damage]]) -> Non
                     stranger.get(job.id).result()
 
 
+@pytest.mark.full(unless="sqlite")
 def test_what_is_damaged_is_looked_at_run_retried_and_purged_like_all_else(app: Rota) -> None:
     tenant.set("a")
     ended = damaged(app, "rota_history", ("args", "result", "progress", "context"))

@@ -93,6 +93,7 @@ def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet:
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
+@pytest.mark.full(unless="postgres")
 def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, ledger: Path) -> None:
     """One looks for lost jobs in a tight loop while two workers take a thousand."""
     jobs = app.named("quick").enqueue_many([()] * 1_000)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import signal
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from compileall import compile_dir
 from pathlib import Path
 from zipfile import ZipFile
@@ -18,6 +18,7 @@ from rota.model import State
 from support.execution_log import Line, lines
 from support.newer_schema import GO_ON, migrated, newer
 from support.patience import PATIENCE
+from support.stores import fresh_url
 from support.workers import eventually
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
@@ -25,6 +26,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300), SQL]
 
 WHEEL = Path(__file__).parents[1] / "released" / "wheels" / "rota-0.1.0-py3-none-any.whl"
 """The Rota before places of limits were noted together; `releases/build.py` makes it."""
+
+
+@pytest.fixture
+def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+    """A store without tables, so that the earlier release can create its own."""
+    with fresh_url(request.param, request, tmp_path) as url:
+        yield url
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +45,7 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.mark.full(unless="sqlite")
+@pytest.mark.full
 def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log

@@ -35,6 +35,7 @@ def url(server: Server) -> str:
     return server.url()
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
     app: Rota, fleet: Fleet, server: Server, ledger: Path
 ) -> None:

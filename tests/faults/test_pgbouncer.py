@@ -46,8 +46,9 @@ def bouncer(postgres_server: PostgresServer, statements: int) -> Iterator[Bounce
 
 
 @pytest.fixture
-def schema(postgres_server: PostgresServer) -> Iterator[str]:
-    with postgres_server.tables() as direct:
+def schema(postgres_server: PostgresServer, request: pytest.FixtureRequest) -> Iterator[str]:
+    is_new = getattr(request, "param", None) == "new"
+    with postgres_server.schema() if is_new else postgres_server.tables() as direct:
         yield parse_qs(urlsplit(direct).query)["schema"][0]
 
 
@@ -70,6 +71,8 @@ def left_behind(server: PostgresServer) -> list[tuple[object, ...]]:
 
 
 @pytest.mark.parametrize("statements", [0, 200])
+@pytest.mark.parametrize("schema", ["new"], indirect=True)
+@pytest.mark.full(unless="new-0")
 def test_workers_share_two_connections_under_limits(
     app: Rota, fleet: Fleet, bouncer: Bouncer, postgres_server: PostgresServer, ledger: Path
 ) -> None:
@@ -160,6 +163,7 @@ def test_every_way_to_enqueue_goes_through(app: Rota, postgres_server: PostgresS
     assert left_behind(postgres_server) == []
 
 
+@pytest.mark.parametrize("schema", ["new"], indirect=True)
 def test_the_commands_go_through(url: str, app: Rota, postgres_server: PostgresServer) -> None:
     def run(line: str, *more: str) -> str:
         said = CliRunner().invoke(rota, [*line.split(), *more, "--url", url], prog_name="rota")
@@ -207,8 +211,9 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet:
     assert account(app, [*ids, more.id], ledger).repeated == {}
 
 
+@pytest.mark.full
 def test_a_pooler_that_is_restarted_under_load_costs_nothing(app: Rota, fleet: Fleet, bouncer: Bouncer, ledger: Path) -> None:
-    ids = [job.id for task in ("pair", "shared one", "free") for job in app.named(task).enqueue_many([()] * 200)]
+    ids = [job.id for task in ("pair", "shared one", "free") for job in app.named(task).enqueue_many([()] * 70)]
     workers = [fleet.program("fault_limited", LIMITED) for _ in range(2)]
     for step in range(4):
         begun = starts(ledger)

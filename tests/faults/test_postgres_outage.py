@@ -96,6 +96,7 @@ def test_a_sleeping_worker_is_notified_again_whichever_of_its_connections_was_cu
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
+@pytest.mark.full
 def test_what_the_command_line_asks_for_after_a_restart_is_done(
     app: Rota, fleet: Fleet, frail: PostgresServer, ledger: Path, tmp_path: Path
 ) -> None:

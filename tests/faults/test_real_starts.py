@@ -37,13 +37,15 @@ def events(fleet: Fleet, *names: str, by: Program | None = None) -> list[tuple[f
     return sorted((float(at), name) for at, pid, name in rows if name in names and (by is None or int(pid) == by.pid))
 
 
-@pytest.fixture
-def release(tmp_path: Path) -> Path:
+@pytest.fixture(scope="module")
+def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("release")
     with ZipFile(*(HERE / "wheels" / RELEASES[-1]).glob("*.whl")) as wheel:
-        wheel.extractall(tmp_path / "release")
-    return tmp_path / "release"
+        wheel.extractall(folder)
+    return folder
 
 
+@pytest.mark.full(unless="redis")
 def test_workers_of_the_last_release_share_a_rate_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
     """A slow machine only makes starts later, so the bound needs no margin."""
     old = fleet.program("fault_paced", "rate", "60", packages=[release])
@@ -60,6 +62,7 @@ def test_workers_of_the_last_release_share_a_rate_with_new_ones(app: Rota, fleet
     assert [number for number, (at, _) in enumerate(events(fleet, "start")[20:]) if at < due + number / RATE] == []
 
 
+@pytest.mark.full
 def test_workers_of_the_last_release_share_a_concurrency_limit_with_new_ones(app: Rota, fleet: Fleet, release: Path) -> None:
     app.named("narrow").enqueue_many([()] * 10_000)
     old = fleet.program("fault_paced", "concurrency", "60", packages=[release])

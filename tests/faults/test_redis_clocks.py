@@ -30,6 +30,7 @@ DELAYS = [0.5, 1.0, 2.0, 3.0]
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
+@pytest.mark.full(unless="redis")
 def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: Rota, fleet: Fleet) -> None:
     """The jobs take several beats altogether."""
     workers = [started(fleet, hours * HOUR) for hours in WRONG]
@@ -71,6 +72,7 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
     [("postgres", HOUR), ("redis", -HOUR), only_full("postgres", -HOUR), only_full("redis", HOUR)],
     indirect=["shared_url"],
 )
+@pytest.mark.full(unless="postgres")
 def test_a_worker_with_a_skewed_clock_is_rescued_and_rescues_correctly(app: Rota, fleet: Fleet, wrong: int) -> None:
     dying = started(fleet, wrong)
     job = app.named("tenant").using(max_attempts=3).enqueue("a")

@@ -273,6 +273,7 @@ def test_an_unsuitable_server_is_refused_before_anything_is_written(version: str
         assert ask(server, "DBSIZE") == 0
 
 
+@pytest.mark.full
 def test_tls_host_names_and_the_documented_acl_survive_a_failover() -> None:
     """The certificates cover only a name, and the cluster redirects to IP addresses."""
     guide = (Path(__file__).parents[2] / "docs" / "stores" / "redis.md").read_text("utf-8").splitlines()

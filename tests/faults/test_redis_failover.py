@@ -36,8 +36,8 @@ def replica(primary: RedisServer) -> Iterator[RedisServer]:
 
 @pytest.fixture
 def sentinel(primary: RedisServer, replica: RedisServer) -> Iterator[Sentinel]:
-    """It watches both, and takes a primary for dead after two seconds: a busy system keeps one silent for less."""
-    sentinel = Sentinel(primary, patience=2_000)
+    """It watches both, and does not mistake a pause of the machine for a dead primary."""
+    sentinel = Sentinel(primary, patience=60_000)
     try:
         sentinel.start()
         eventually(lambda: sentinel.replicas() == 1, within=PATIENCE)
@@ -53,7 +53,7 @@ def url(sentinel: Sentinel) -> str:
 
 
 def test_workers_go_on_at_the_replica_that_took_over(
-    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, ledger: Path
 ) -> None:
     """What a primary had acknowledged and not yet passed on is lost with it: the last jobs, and none before one that is there.
 
@@ -64,7 +64,10 @@ def test_workers_go_on_at_the_replica_that_took_over(
     enqueuer = fleet.program("fault_steady")
     eventually(lambda: starts(ledger) > 150, within=PATIENCE)
     primary.kill()
-    eventually(lambda: enqueuer.log.partition("away")[2].split())
+    with sentinel.client() as admin:
+        admin.execute_command("SENTINEL SET", sentinel.name, "down-after-milliseconds", 2_000)
+        eventually(lambda: enqueuer.log.partition("away")[2].split())
+        admin.execute_command("SENTINEL SET", sentinel.name, "down-after-milliseconds", 60_000)
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
     assert replica.info("replication")["role"] == "master"
@@ -85,13 +88,14 @@ def test_workers_go_on_at_the_replica_that_took_over(
     assert "Traceback" not in fleet.logs()
 
 
+@pytest.mark.full
 def test_workers_follow_a_switch_that_somebody_asked_for(
     app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, ledger: Path
 ) -> None:
     """The first one is there all the time, and comes to be the other's replica: what it took in between is forgotten."""
-    ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 1_500)]
+    ids = [job.id for job in app.named("nap").enqueue_many([(0.04,)] * 400)]
     worker = fleet.worker(lease=30, concurrency=5)
-    eventually(lambda: starts(ledger) > 100)
+    eventually(lambda: starts(ledger) > 25)
     with sentinel.client() as admin:
         admin.execute_command("SENTINEL FAILOVER", sentinel.name)
     eventually(lambda: primary.info("replication")["role"] == "slave", within=PATIENCE)

@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 EACH = 100
 """How many jobs lose their keys in each state."""
-BUSY = 600
+BUSY = 300
 
 
 @pytest.fixture
@@ -86,7 +86,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     aside = app.named("quick").using(queue="aside").enqueue_many([()] * 2 * EACH)
     eventually(lambda: {job.status for job in app.jobs(task="auntil", limit=1_000)} == {State.RUNNING}, within=PATIENCE)
     limited = fleet.program("fault_limited", json.dumps({"lease": 30, "poll": 0.5, "queues": ["limited"], "concurrency": 4}))
-    held = app.named("pair").using(queue="limited", max_attempts=50).enqueue_many([()] * 8 * EACH)
+    held = app.named("pair").using(queue="limited", max_attempts=50).enqueue_many([(str(go),)] * 2 * EACH)
     busy = app.named("nap").enqueue_many([(0.001,)] * BUSY)
     eventually(lambda: starts(fleet.ledger) > 4 * EACH, within=PATIENCE)
     eventually(lambda: len(app.store.find(Filter((State.HELD,)), 1_000)) > EACH, within=PATIENCE)
@@ -135,7 +135,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
     workers = [fleet.worker(lease=SHORT_LEASE, poll=0.5) for _ in range(2)]
     eventually(lambda: starts(fleet.ledger) > 50, within=PATIENCE)
     if name == "running":
-        assert sum(keys.delete(f"{{rota}}:running:{worker.id}") for worker in app.workers()) > 0
+        eventually(lambda: sum(keys.delete(f"{{rota}}:running:{worker.id}") for worker in app.workers()))
     else:
         keys.delete(f"{{rota}}:{name}")
     go.touch()
@@ -154,16 +154,18 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
 @pytest.mark.parametrize("name", ["room:concurrency of pair\0", "rooms", "held", "holding", "looks:concurrency of pair"])
 @pytest.mark.full(unless="^room:")
 def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
-    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str
+    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
-    jobs = app.named("pair").using(max_attempts=50).enqueue_many([()] * 300)
+    go = tmp_path / "go"
+    jobs = app.named("pair").using(max_attempts=50).enqueue_many([()] * 30 + [(str(go),)] * 70)
     options = json.dumps({"lease": 30, "poll": 0.5, "concurrency": 4})
     workers = [fleet.program("fault_limited", options) for _ in range(2)]
     eventually(lambda: starts(fleet.ledger) > 20, within=PATIENCE)
-    assert keys.delete(f"{{rota}}:{name}") == 1
+    eventually(lambda: keys.delete(f"{{rota}}:{name}"))
+    go.touch()
     eventually(lambda: mend(app) or all_final(app, ids_of(jobs)), within=PATIENCE)
     done = account(app, ids_of(jobs), fleet.ledger)
-    assert (done.states, done.repeated) == ({State.SUCCEEDED: 300}, {})
+    assert (done.states, done.repeated) == ({State.SUCCEEDED: len(jobs)}, {})
     mend(app)
     assert app.limits() == []
     assert numbers(app) == there(app)

@@ -111,6 +111,7 @@ def test_workers_of_both_run_their_own_jobs_under_their_own_limits_and_keys(side
     assert ended(workers)
 
 
+@pytest.mark.full
 def test_a_limit_that_is_full_on_one_side_holds_nobody_on_the_other(sides: tuple[Side, Side], tmp_path: Path) -> None:
     shop, other = sides
     for side in sides:
@@ -168,6 +169,7 @@ def test_what_is_looked_at_is_of_one_side(sides: tuple[Side, Side], monkeypatch:
     assert ended(workers)
 
 
+@pytest.mark.full
 def test_a_side_whose_keys_are_deleted_by_its_prefix_leaves_the_other_at_work(sides: tuple[Side, Side], client: Redis) -> None:
     """With the pattern that the guide has, under load; and its own workers go on as well."""
     shop, other = sides

@@ -40,7 +40,7 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
     assert (schedule.last_at, schedule.missed) == (moments[-1], 0)
 
 
-@pytest.mark.full(unless="postgres|redis")
+@pytest.mark.full(unless="postgres")
 def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fleet: Fleet) -> None:
     def now() -> int:
         return app.store.vitals().now

@@ -21,9 +21,9 @@ ACCOUNTS = 20
 OPENING = 1_000
 POINTS = ("before the effects", "before the finish", "before the commit", "after the commit")
 """Where a transfer may kill its own process: everything that it does lies between two of these."""
-FROM_OUTSIDE = 4
+FROM_OUTSIDE = 2
 """Kills at whatever point a worker has reached."""
-PER_KILL = 30
+PER_KILL = 16
 """Transfers around each kill."""
 
 

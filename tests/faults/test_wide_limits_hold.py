@@ -89,6 +89,7 @@ class TestOtherStores:
             yield url
 
     @pytest.mark.timeout(300)
+    @pytest.mark.full
     def test_a_wide_limit_holds_while_workers_are_killed(self, url: str, fleet: Fleet) -> None:
         chance = random.Random(11)
         ids: list[str] = []

@@ -20,6 +20,7 @@ def opened(request, tmp_path):
         yield studio, {name: app.get(id) for name, id in stored["ids"].items()}
 
 
+@pytest.mark.slow(unless="redis")
 def test_every_job_goes_on_with_its_steps_and_lost_attempts(opened):
     studio, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
@@ -35,6 +36,7 @@ def test_every_job_goes_on_with_its_steps_and_lost_attempts(opened):
     assert (claimed.id, claimed.attempt, claimed.losses) == (jobs["crash"].id, 3, 2)
 
 
+@pytest.mark.slow(unless="redis")
 def test_the_arguments_of_its_values_and_errors_are_still_compared(opened):
     studio, jobs = opened
     approved, studio.amount = studio.amount, Decimal(900)

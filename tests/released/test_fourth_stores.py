@@ -17,6 +17,7 @@ def opened(request, tmp_path):
         yield bureau, {name: app.get(id) for name, id in stored["ids"].items()}
 
 
+@pytest.mark.slow(unless="redis")
 def test_every_job_with_steps_goes_on_where_it_was(opened):
     bureau, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
@@ -30,6 +31,7 @@ def test_every_job_with_steps_goes_on_where_it_was(opened):
     assert [name for name in RESULTS for step in jobs[name].steps() if step.kind == "warning"] == []
 
 
+@pytest.mark.slow(unless="redis")
 def test_items_keep_their_batches_and_times_and_jobs_their_logs_and_audit_records(opened):
     bureau, jobs = opened
 

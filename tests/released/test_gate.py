@@ -132,6 +132,7 @@ def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app:
     assert app.store.workers() == []
 
 
+@pytest.mark.slow(unless="sqlite")
 def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
     def needs(store: Any) -> int:
         return int(store._database.read("needs", {})[0][0])

@@ -82,9 +82,13 @@ def save() -> None:
 """
 
 
-@pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
-@pytest.mark.parametrize("saved_by", ["old", "new"])
+@pytest.mark.parametrize(
+    ("store_url", "saved_by"),
+    [("sqlite", "old"), ("postgres", "new"), ("redis", "old"), ("redis", "new")],
+    indirect=["store_url"],
+)
 @pytest.mark.slow
+@pytest.mark.full(unless="sqlite|redis-new")
 def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_options(store_url, release, tmp_path, saved_by):
     old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(release)}}
 

@@ -20,6 +20,7 @@ def shop(kind, request, tmp_path):
             yield shop
 
 
+@pytest.mark.slow(unless="redis")
 def test_the_store_opens_whole_and_every_workflow_goes_on(shop, kind):
     assert differences(recorded(f"{kind}-contents", SECOND)["contents"], shop.contents()) == []
     jobs = {label: shop.app.get(id) for label, id in recorded(f"{kind}-contents", SECOND)["ids"].items()}

@@ -21,6 +21,7 @@ def opened(request, tmp_path):
         yield theatre, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
+@pytest.mark.slow(unless="redis")
 def test_every_job_goes_on_with_its_steps_its_cause_and_its_split_batch(opened):
     theatre, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
@@ -42,6 +43,7 @@ def test_every_job_goes_on_with_its_steps_its_cause_and_its_split_batch(opened):
     assert (jobs["polite"].refresh().status, jobs["polite"].attempt) == ("succeeded", 1)
 
 
+@pytest.mark.slow(unless="postgres|redis")
 def test_keys_sizes_and_retentions_still_apply(opened):
     theatre, jobs = opened
     app = theatre.app
@@ -65,6 +67,7 @@ def test_keys_sizes_and_retentions_still_apply(opened):
     assert (jobs["receipt"].id in kept, jobs["ticket"].id in kept) == (True, False)
 
 
+@pytest.mark.slow(unless="redis")
 def test_schedules_keep_their_bounds_zones_and_keys(opened):
     theatre, _ = opened
 

@@ -32,6 +32,7 @@ def shop(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[
             yield shop
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_the_store_opens_whole_with_its_keys_pauses_and_overrides(shop: Shop, kind: str, ids: dict[str, str]) -> None:
     assert {shop.app.get(id).status for id in ids.values()} == set(State)
     assert differences(recorded(f"{kind}-contents")["contents"], shop.contents()) == []
@@ -46,6 +47,7 @@ def test_the_store_opens_whole_with_its_keys_pauses_and_overrides(shop: Shop, ki
     assert statuses == {"queued": "succeeded", "held": "held", "paused": "queued", "scheduled": "scheduled"}
 
 
+@pytest.mark.slow(unless="redis")
 def test_a_worker_finishes_every_job(shop: Shop, ids: dict[str, str], tmp_path: Path) -> None:
     app = shop.app
     shop.clock.move(hours=1, seconds=1)  # past every delay, the crashed worker's lease and the next scheduled run

@@ -35,6 +35,7 @@ def test_each_module_has_its_names_with_compatible_signatures() -> None:
         )
 
 
+@pytest.mark.slow
 def test_django_names_metrics_and_routes_are_still_there() -> None:
     new = run_module("extras")
     for old in (recorded("extras", release) for release in RELEASES[1:]):
@@ -47,6 +48,7 @@ def test_a_star_import_has_its_names(path: str) -> None:
     assert set(SURFACE[path]) <= set(import_module(path).__all__)
 
 
+@pytest.mark.slow
 def test_attribute_access_works_after_importing_only_the_package() -> None:
     paths = recorded("attributes")
     assert run_module("attributes", *paths) == paths
@@ -63,6 +65,7 @@ def test_classes_pickled_by_the_release_unpickle() -> None:
         assert pickle.loads(pickled.encode()) is pkgutil.resolve_name(path), path
 
 
+@pytest.mark.slow
 def test_commands_keep_their_flags_and_arguments() -> None:
     flags = run_module("flags")
     assert [line for release in RELEASES for line in differences(recorded("flags", release), flags)] == []

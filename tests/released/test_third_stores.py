@@ -23,6 +23,7 @@ RESULTS = {
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
+@pytest.mark.slow(unless="redis")
 def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
     stored = recorded(f"{kind}-contents", THIRD)
     with loaded(kind, request, tmp_path, THIRD) as url, (agency := Agency(url, tmp_path, digest_queue="moved")).app as app:

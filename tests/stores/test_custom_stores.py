@@ -73,7 +73,8 @@ def test_a_worker_runs_jobs_and_check_finds_no_problem(make_app: MakeApp, roles:
 
 
 @EACH_STORE
-@pytest.mark.slow(unless="required")
+@pytest.mark.slow
+@pytest.mark.full(unless="required")
 def test_search_and_the_dashboard_show_the_jobs(make_app: MakeApp, roles: tuple[Feature, ...]) -> None:
     app = make_app(*roles)
     task = app.task(name="divide", max_attempts=1)(divide)

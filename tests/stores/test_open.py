@@ -56,6 +56,7 @@ def test_a_password_is_not_shown() -> None:
     assert store.url == "postgresql://me@db.example/jobs?schema=s"
 
 
+@pytest.mark.slow
 def test_a_missing_driver_is_named_with_what_to_install() -> None:
     code = """if True:
         import sys
@@ -70,6 +71,7 @@ def test_a_missing_driver_is_named_with_what_to_install() -> None:
     assert "pip install 'rota[postgres]'" in run(code)
 
 
+@pytest.mark.slow
 def test_importing_the_stores_imports_no_driver() -> None:
     heavy = "{'sqlite3', 'psycopg', 'importlib.metadata', 'asyncio'}"
     assert run(f"import rota.stores.base, rota.stores, sys; print({heavy} & set(sys.modules))") == "set()"

@@ -33,6 +33,7 @@ def guarded(request: pytest.FixtureRequest) -> Iterator[tuple[str, Rotate]]:
         yield found
 
 
+@pytest.mark.slow(unless="redis")
 def test_each_new_connection_gets_the_current_password(guarded: tuple[str, Rotate]) -> None:
     url, rotate = guarded
     passwords: list[str] = []
@@ -72,6 +73,7 @@ def test_a_string_is_refused_without_being_shown(guarded: tuple[str, Rotate]) ->
 
 
 @pytest.mark.slow
+@pytest.mark.full(unless="postgres")
 def test_supervised_workers_and_isolated_processes_follow_a_rotation(guarded: tuple[str, Rotate], tmp_path: Path) -> None:
     url, rotate = guarded
     (tmp_path / "shop.py").write_text(TASKS.format(url=url))

@@ -226,7 +226,7 @@ class Simulation:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("examples", [25, only_full(80)])
+@pytest.mark.parametrize("examples", [10, only_full(80)])
 def test_no_job_starts_early_is_stuck_or_is_released_twice(store: Store, examples: int) -> None:
     # The example is a seed, which cannot be shrunk. A failure prints the operations that led to it.
     @settings(

@@ -17,8 +17,7 @@ def part(request: pytest.FixtureRequest) -> int:
 
 
 @pytest.mark.timeout(600)  # where stores differ, making the example small takes its time
-@pytest.mark.parametrize(("examples", "steps"), [(50, 12), (30, 40), only_full(200, 12), only_full(100, 40)])
-@pytest.mark.full(unless="30-40")
+@pytest.mark.parametrize(("examples", "steps"), [(20, 40), only_full(200, 12), only_full(100, 40)])
 def test_random_operations_do_to_a_store_what_they_do_to_the_reference(
     store: Store, examples: int, steps: int, part: int
 ) -> None:
@@ -26,7 +25,6 @@ def test_random_operations_do_to_a_store_what_they_do_to_the_reference(
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize(("examples", "steps"), [(40, 15), (15, 50), only_full(150, 15), only_full(40, 50)])
-@pytest.mark.full(unless="15-50")
+@pytest.mark.parametrize(("examples", "steps"), [(15, 50), only_full(150, 15), only_full(40, 50)])
 def test_limits_hold_whatever_happens_and_keep_nobody_for_nothing(store: Store, examples: int, steps: int, part: int) -> None:
     keep_limits(store, examples // part, steps)

@@ -52,6 +52,7 @@ greet.enqueue_many([()] * 3)
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
+@pytest.mark.full(unless="postgres")
 def test_nothing_is_left_open_at_its_end(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     with ready_url(kind, request, tmp_path) as url:
         ended = subprocess.run(

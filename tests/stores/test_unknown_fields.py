@@ -139,6 +139,7 @@ def later(store, store_url):
 
 
 @pytest.mark.parametrize("options", [{}, {"key": "k"}], ids=["plain", "keyed"])
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_job_keeps_them_through_every_outcome_and_a_retry(store, later, options):
     worker, id = join(store), queued(store, max_attempts=9, **options)
     later.add("jobs", id)
@@ -152,6 +153,7 @@ def test_a_job_keeps_them_through_every_outcome_and_a_retry(store, later, option
     assert (state(store, id), later.has("jobs", id)) == (State.CANCELLED, True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_job_keeps_them_through_a_debounce(store, later):
     debounced = {"key": "k", "key_waiting": True, "replace": True}
     later.add("jobs", id := queued(store, **debounced))
@@ -159,6 +161,7 @@ def test_a_job_keeps_them_through_a_debounce(store, later):
     assert (row(store, id).priority, later.has("jobs", id)) == (3, True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_link_keeps_them(store, later):
     worker, parent = join(store), queued(store)
     child = queued(store, after=(Dependency(parent),))
@@ -168,6 +171,7 @@ def test_a_link_keeps_them(store, later):
     assert ([link.outcome for link in store.links(child, 9)], later.has("links", child)) == ([State.SUCCEEDED], True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_task_keeps_them(store, later):
     store.declare([task := TaskRow("t", "q", 0, 5)])
     later.add("tasks")
@@ -175,6 +179,7 @@ def test_a_task_keeps_them(store, later):
     assert (store.declared("t"), later.has("tasks")) == (task, True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_worker_keeps_them(store, later):
     worker = join(store)
     later.add("workers")
@@ -182,6 +187,7 @@ def test_a_worker_keeps_them(store, later):
     assert ([each.queues for each in store.workers()], later.has("workers")) == ([[]], True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_pause_keeps_them(store, later):
     store.pause("q")
     later.add("queues")
@@ -189,6 +195,7 @@ def test_a_pause_keeps_them(store, later):
     assert ([each.until is not None for each in store.pauses()], later.has("queues")) == ([True], True)
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_declared_schedule_keeps_them(store, later):
     store.put_schedules([(None, DUE)])
     later.add("schedules")
@@ -200,6 +207,7 @@ def test_a_declared_schedule_keeps_them(store, later):
 NULLABLE = [name for name, hint in get_type_hints(ScheduleRow).items() if type(None) in get_args(hint)]
 
 
+@pytest.mark.slow(unless="sqlite|redis")
 def test_a_stored_schedule_keeps_them(store, later):
     schedule = StoredSchedule(DUE, NewJob("", DUE.task, "q", "{}"), MINUTE)
     store.change_schedule(schedule.key, lambda found, _: replace(found, stored=schedule))

@@ -82,6 +82,7 @@ def test_a_database_name_that_may_be_a_part_of_a_password_is_not_shown(form: str
     assert SECRET not in store.url + "".join(traceback.format_exception(refused.value))
 
 
+@pytest.mark.slow
 def test_a_database_with_an_at_sign_in_its_name_opens(postgres_server) -> None:
     with postgres_server.connect() as admin:
         admin.execute('create database "a@b"')

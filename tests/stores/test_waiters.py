@@ -122,6 +122,7 @@ def test_the_thread_ends_when_nobody_waits_and_starts_again(app, monkeypatch):
 
 
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
+@pytest.mark.full(unless="redis")
 def test_a_thousand_waiters_share_one_connection_and_stop_polling(store_url, request, monkeypatch):
     server = request.getfixturevalue("postgres_server" if store_url.startswith("postgres") else "redis_server")
     monkeypatch.setattr(job_module, "_EARLY_POLL", 0)

@@ -19,9 +19,9 @@ _numbers = count(1)
 
 
 MAIN_DRIVERS = pytest.mark.full(
-    unless="^(?!.*SQLAlchemy)|SQLAlchemy Session, sqlite3|SQLAlchemy Connection, psycopg|SQLAlchemy AsyncSession, asyncpg"
+    unless="^(?!.*(SQLAlchemy|psycopg, autocommit|from a pool))| Session, sqlite3| Connection, psycopg|AsyncSession, asyncpg"
 )
-"""Leaves the other ways of using SQLAlchemy to `--full`."""
+"""Leaves the other ways of using SQLAlchemy, psycopg and asyncpg to `--full`."""
 
 
 def kinds(default: object, *others: object) -> list[object]:

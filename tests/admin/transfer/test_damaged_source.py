@@ -49,6 +49,7 @@ def test_no_number_of_deleted_jobs_hides_those_behind_them(damaged: tuple[str, l
 
 
 @pytest.mark.parametrize("kind", ["redis", "sqlite"])
+@pytest.mark.full(unless="sqlite")
 def test_a_move_brings_what_is_there_and_reports_what_is_not(
     kind: str, damaged: tuple[str, list[str]], request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import random
+import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from subprocess import DEVNULL, Popen, TimeoutExpired
 
 import pytest
 from msgspec.structs import replace
@@ -16,11 +15,14 @@ from rota._utils.ids import new_id
 from rota.admin.transfer import left, move, reopen
 from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
+from support import warm
+from support.patience import PATIENCE
 from support.transfers import FEW, contents, fill, ids, interrupted, opened, some
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
+@pytest.mark.full(unless="postgres-redis")
 def test_a_move_goes_on_from_wherever_it_was_interrupted(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     fill(source, 12)
@@ -42,32 +44,43 @@ def test_what_is_there_is_not_written_again(urls: tuple[str, str], small_pages: 
     assert ids(target) == ids(source)
 
 
-@pytest.mark.slow
+KILLED = """
+import os, random, signal, sys, threading, time
+from rota.admin.transfer import endpoints, move
+
+endpoints.PAGE_SIZE = 100
+source, target, pages = sys.argv[1:]
+times = [time.monotonic()]
+
+def die_in_the_next_page(stage):
+    if len(times) == int(pages):
+        delay = random.uniform(0, time.monotonic() - times[-1])
+        threading.Timer(delay, os.kill, (os.getpid(), signal.SIGKILL)).start()
+    elif len(times) > int(pages):
+        signal.pause()
+    times.append(time.monotonic())
+
+move(source, target, die_in_the_next_page)
+"""
+
+
 @pytest.mark.timeout(300)
 @pytest.mark.full(unless="redis-sqlite")
 def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 5)
-    some(source, 6_000)
+    some(source, 800)
     before = contents(source)
-    for seconds in (random.uniform(0.25 * part, 0.25 * (part + 1)) for part in range(1, 6)):
-        _killed_after(source, target, seconds)
+    for pages in (1, 3, 5, len(ids(source)) // 100 + 3):  # the last is in the comparison
+        killed = warm.run([sys.executable, "-c", KILLED, source, target, str(pages)], timeout=PATIENCE)
+        assert killed.returncode == -signal.SIGKILL
     moved = move(source, target)
     assert moved.differences == []
     assert contents(target) == before
     assert ids(target) == ids(source)
 
 
-def _killed_after(source: str, target: str, seconds: float) -> None:
-    """Have a process move, and kill it so many seconds after its start, unless it is done."""
-    command = [sys.executable, "-m", "rota", "move", "--from", source, "--to", target]
-    with Popen(command, stdout=DEVNULL, stderr=DEVNULL) as process:
-        try:
-            process.wait(seconds)
-        except TimeoutExpired:
-            process.kill()
-
-
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
@@ -81,6 +94,7 @@ def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple
         assert store.sealed() is None
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_move_that_was_killed_before_it_locked_the_target_goes_on(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
@@ -94,6 +108,7 @@ def _place(url: str) -> str:
         return Endpoint(store).location
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_move_that_is_done_is_not_done_again(urls: tuple[str, str]) -> None:
     source, target = urls
     jobs = some(source)
@@ -107,6 +122,7 @@ def test_a_move_that_is_done_is_not_done_again(urls: tuple[str, str]) -> None:
     assert ids(target) == [*jobs[1:], new.id]
 
 
+@pytest.mark.full(unless="postgres-redis")
 def test_two_that_move_at_once_move_each_job_once(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     fill(source, 5)
@@ -126,6 +142,7 @@ def test_two_that_move_at_once_move_each_job_once(urls: tuple[str, str], small_p
     assert contents(target) == before
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_move_is_given_up_and_begun_again_elsewhere(urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     some(source)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sqlite3
 from contextlib import closing
+from pathlib import Path
+from shutil import copyfile
 
 import pytest
 
@@ -18,6 +20,13 @@ KEYS = list("abcde")
 def pages_of_two(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("transfer.endpoints.PAGE_SIZE", "key_sizes._PAGE", "lasting_keys._PAGE", "schedules._PAGE"):
         monkeypatch.setattr(f"rota.admin.{name}", 2)
+
+
+@pytest.fixture
+def files(files: tuple[str, str], sqlite_tables: Path) -> tuple[str, str]:
+    for url in files:
+        copyfile(sqlite_tables, url.removeprefix("sqlite:///"))
+    return files
 
 
 def fill(url: str) -> None:

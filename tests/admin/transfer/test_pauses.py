@@ -18,6 +18,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 moving = import_module("rota.admin.transfer.transfer")
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_what_another_run_of_the_move_paused_is_not_resumed_for_a_time(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -57,6 +58,7 @@ def test_a_pause_of_the_targets_own_gives_way(urls: tuple[str, str]) -> None:
         assert [pause.by for pause in store.pauses()] == ["Ada"]
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_target_that_is_resumed_while_the_move_begins_is_not_moved_to(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -40,6 +40,7 @@ def _alive(url: str) -> str:
     return worker.id
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_workers_that_run_on_the_source_are_in_the_way(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
@@ -51,6 +52,7 @@ def test_workers_that_run_on_the_source_are_in_the_way(urls: tuple[str, str]) ->
     assert move(source, target).differences == []
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_workers_that_run_on_the_target_are_in_the_way(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)

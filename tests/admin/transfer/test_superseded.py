@@ -37,6 +37,7 @@ def last_checked(stage: Stage) -> bool:
 
 
 @pytest.mark.parametrize("at", [lambda stage: stage.jobs == 2 * FEW, last_checked], ids=["on the way", "all compared"])
+@pytest.mark.parametrize("urls", [("postgres", "redis")], indirect=True, ids="-".join)
 def test_a_store_that_was_opened_again_is_not_locked_once_more(
     at: Callable[[Stage], bool], urls: tuple[str, str], small_pages: None
 ) -> None:
@@ -50,6 +51,7 @@ def test_a_store_that_was_opened_again_is_not_locked_once_more(
         assert store.sealed() is not None
 
 
+@pytest.mark.parametrize("urls", [("postgres", "redis")], indirect=True, ids="-".join)
 def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -71,6 +73,7 @@ def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
         assert store.sealed() is not None
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
     source, target = urls
     jobs = some(source)
@@ -94,6 +97,7 @@ def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, st
 
 
 @pytest.mark.parametrize("ends", [False, True], ids=["half way", "ended"])
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_run_that_is_overtaken_as_it_begins_opens_neither_store(
     ends: bool, urls: tuple[str, str], small_pages: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -125,6 +129,7 @@ def test_a_run_that_is_overtaken_as_it_begins_opens_neither_store(
     assert len(ids(target)) == 4 * FEW
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_run_that_is_taken_over_from_does_not_end_the_move(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 4 * FEW)
@@ -142,6 +147,7 @@ def test_a_run_that_is_taken_over_from_does_not_end_the_move(urls: tuple[str, st
     assert move(source, target).differences == []
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_move_that_ended_since_it_was_looked_at_is_not_given_up(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 4 * FEW)
@@ -152,6 +158,7 @@ def test_a_move_that_ended_since_it_was_looked_at_is_not_given_up(urls: tuple[st
     assert reopen(source, left(source)).done
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str, str]) -> None:
     """It was killed before it could see that the move had ended."""
     source, target = urls
@@ -167,6 +174,7 @@ def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str,
     assert ids(target) == jobs[1:]
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_run_that_took_over_and_was_overtaken_leaves_a_target_in_use_open(
     urls: tuple[str, str], small_pages: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:

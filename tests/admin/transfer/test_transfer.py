@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
-    fill(source)
+    fill(source, 8)
     before = contents(source)
     moved = move(source, target)
     assert moved.differences == []
@@ -51,6 +51,7 @@ def test_fairness_keys_and_a_used_quota_arrive(urls: tuple[str, str]) -> None:
         assert (app.get(done.id).row.fair, [limit.left for limit in app.limits()], app.drain()) == ("a", [30], [])
 
 
+@pytest.mark.full(unless="sqlite-postgres|postgres-redis")
 def test_jobs_go_on_where_they_arrived(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 3)
@@ -110,7 +111,7 @@ def test_what_the_target_declared_before_stays(files: tuple[str, str]) -> None:
 @pytest.mark.slow
 def test_jobs_are_moved_through_a_pooler(files: tuple[str, str], postgres_server: PostgresServer, small_pages: None) -> None:
     fill(files[0], 5)
-    with postgres_server.tables() as direct, bouncing(postgres_server.directory, default_pool_size=1) as bouncer:
+    with postgres_server.schema() as direct, bouncing(postgres_server.directory, default_pool_size=1) as bouncer:
         [schema] = parse_qs(urlsplit(direct).query)["schema"]
         pooled = bouncer.url(schema=schema)
         assert move(files[0], pooled).differences == []
@@ -144,7 +145,7 @@ print(first, peak() - before)
 """
 
 
-@pytest.mark.full(unless="postgres-redis")
+@pytest.mark.full(unless="redis-sqlite")
 def test_memory_stays_bounded(urls: tuple[str, str]) -> None:
     source, target = urls
     heavy = '{"a":"' + "ü" * 100_000 + '"}'

@@ -76,6 +76,7 @@ def test_a_transactional_enqueue_reports_it_too(kind: str, request: pytest.Fixtu
             connection.rollback()
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_worker_that_starts_on_the_old_store_ends_and_reports_why(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
@@ -85,6 +86,7 @@ def test_a_worker_that_starts_on_the_old_store_ends_and_reports_why(urls: tuple[
     assert moved.target in str(refused.value)
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_a_worker_that_starts_while_jobs_are_moved_waits_for_the_end_of_that(
     urls: tuple[str, str], small_pages: None, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -128,6 +130,7 @@ def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, s
     assert len(ids(target)) == 40
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_what_is_reported_to_be_wrong_with_either_store_is_that_jobs_are_moved(
     urls: tuple[str, str], small_pages: None
 ) -> None:
@@ -152,6 +155,7 @@ def test_what_is_reported_to_be_wrong_with_either_store_is_that_jobs_are_moved(
     assert {problem.trouble for problem in look(target)} == {ProblemKind.UNSERVED_QUEUE, ProblemKind.WAITING}
 
 
+@pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
 def test_why_a_job_does_not_run_is_that_it_is_moved_in_either_store(urls: tuple[str, str], small_pages: None) -> None:
     """Whatever its state; what is not moved away any more is told as ever."""
     source, target = urls

@@ -18,6 +18,7 @@ from support.transfers import contents, digest, fill, opened, shop, some
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
     source, last = files
     fill(source)

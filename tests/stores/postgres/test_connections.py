@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 import threading
 from collections.abc import Iterator
@@ -17,13 +16,13 @@ from rota.stores.base.dialect import Call
 from rota.stores.postgres import stalled
 from rota.stores.sql.database import Send
 from rota.testing.contract.channel_helpers import notified
+from support import warm
 from support.postgres_helpers import connection_of, database_of, job, worker
 from support.postgres_servers import PostgresServer
 
 
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:
-    """A schema of the test's own, whose tables are not there yet."""
     with postgres_server.tables() as url:
         yield url
 
@@ -53,6 +52,7 @@ def test_an_insert_after_the_server_came_back_meets_no_stale_connection() -> Non
         server.close()
 
 
+@pytest.mark.slow
 def test_connections_stay_within_their_number(store_url: str, postgres_server: PostgresServer) -> None:
     store = open_store(store_url, max_size=2)
     store.open()
@@ -75,6 +75,7 @@ def test_behind_a_pooler_nothing_is_prepared(store_url: str) -> None:
     store.close()
 
 
+@pytest.mark.slow
 def test_a_forked_child_connects_anew(store_url: str) -> None:
     code = f"""if True:
         import os
@@ -91,7 +92,7 @@ def test_a_forked_child_connects_anew(store_url: str) -> None:
         store.insert([NewJob(new_id(), "t", "q", "[]")])
         print([count.jobs for count in store.counts()])
     """
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    done = warm.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert done.stdout.strip() == "[4]", done.stderr
 
 

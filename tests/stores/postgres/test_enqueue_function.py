@@ -47,6 +47,7 @@ def examples():
     return re.findall(r"```sql\n(.*?)```", page, re.DOTALL)
 
 
+@pytest.mark.slow
 def test_the_examples_run_and_the_commit_wakes_a_worker(app, db):
     ran = []
     app.task(lambda order: ran.append(order), name="shop.index")
@@ -78,6 +79,7 @@ def test_the_job_equals_one_that_python_enqueues_by_name(app, url, db, declared)
     assert sql == replace(python, id=sql.id, due=python.due + shift, created_at=sql.created_at, expires_at=expires_at)
 
 
+@pytest.mark.slow
 def test_options_and_arguments_reach_the_task(app, db):
     @app.task(name="t", keep_result=True)
     def describe(day: date, text: str = "") -> str:
@@ -93,6 +95,7 @@ def test_options_and_arguments_reach_the_task(app, db):
     assert "day: expected `date`" in wrong.refresh().reason
 
 
+@pytest.mark.slow
 def test_ids_are_version_7_and_in_order(app, db):
     before = app.send("t").id
     ids = [str(id) for (id,) in db.execute("select rota_enqueue('t') from generate_series(1, 200)")]
@@ -152,8 +155,8 @@ def test_an_expired_key_is_free_once_its_job_has_finished(app, db):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("has_view", [False, True])
-def test_the_migration_for_lasting_keys_keeps_privileges_and_dependents(url, has_view):
-    with Rota(url) as app, psycopg.connect(url, autocommit=True) as db:
+def test_the_migration_for_lasting_keys_keeps_privileges_and_dependents(postgres_server, has_view):
+    with postgres_server.database() as url, Rota(url) as app, psycopg.connect(url, autocommit=True) as db:
         for name, script in app.schema():
             if name == "0033_lasting_keys":
                 break
@@ -176,6 +179,7 @@ def test_the_migration_for_lasting_keys_keeps_privileges_and_dependents(url, has
         assert [key.job for key in app.lasting_keys()] == [id]
 
 
+@pytest.mark.slow
 def test_the_documented_privileges_allow_a_lasting_key(app, db):
     db.execute("create role sender")
     try:
@@ -186,6 +190,7 @@ def test_the_documented_privileges_allow_a_lasting_key(app, db):
     assert [key.job for key in app.lasting_keys()] == [id]
 
 
+@pytest.mark.slow
 def test_the_documented_privileges_allow_the_first_job_that_expires(app, db):
     app.task(print, name="t", expires=60)
     app.declare()
@@ -198,6 +203,7 @@ def test_the_documented_privileges_allow_the_first_job_that_expires(app, db):
     assert app.get(id).row.expires_at is not None
 
 
+@pytest.mark.slow
 def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
     with Rota(url, schema='Odd $enqueue$ "name"') as odd:
         odd.migrate()

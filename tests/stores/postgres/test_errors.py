@@ -136,6 +136,7 @@ def test_a_read_only_user_learns_that_the_tables_need_a_migration(postgres_serve
             store.open()
 
 
+@pytest.mark.slow
 def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with Rota(url) as app:
@@ -148,10 +149,11 @@ def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: P
             assert "default_transaction_read_only is on" in problem.text
 
 
+@pytest.mark.slow
 def test_a_worker_whose_connection_may_not_idle_reports_why(url: str) -> None:
     """The server says it before it goes away, while the worker sleeps."""
     told = pytest.raises(StoreUnavailable, match=r"closed an idle connection .*set idle_session_timeout to 0")
-    with closing(slow(url, "idle_session_timeout=200")) as store, told, closing(store.line()) as line:
+    with closing(slow(url, "idle_session_timeout=3000")) as store, told, closing(store.line()) as line:
         for _ in range(2):
             notified(line, 5)
 

@@ -104,6 +104,7 @@ def test_an_enqueue_wakes_only_the_workers_that_it_needs(fleet: Fleet) -> None:
     assert fleet.notified() == (NEWEST, set())
 
 
+@pytest.mark.slow
 def test_a_job_wakes_no_worker_that_excludes_its_queue(fleet: Fleet) -> None:
     fleet.workers[5].leave("5")
     fleet.workers[5].join(worker_row(id="5", lease=3600 * SECOND, queues=None, excluded=["first"]))
@@ -126,6 +127,7 @@ def test_a_batch_or_a_promotion_wakes_a_worker_for_each_job(fleet: Fleet) -> Non
     assert len(fleet.notified()[0] - {0, "all"}) == 2
 
 
+@pytest.mark.slow
 def test_an_idle_worker_that_promotes_a_job_of_its_queue_wakes_no_other(fleet: Fleet) -> None:
     for promote, woken in (
         (fleet.workers[5].promote, 0),
@@ -153,6 +155,7 @@ def test_a_retry_wakes_like_an_enqueue_and_a_release_wakes_all(fleet: Fleet) -> 
         assert fleet.notified()[0] == woken
 
 
+@pytest.mark.slow
 def test_a_worker_that_becomes_busy_wakes_one_other(fleet: Fleet) -> None:
     fleet.store.insert([new(), new(), new(queue="first")])
     fleet.notified()
@@ -174,6 +177,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
         assert fleet.notified()[0] == {2, 3, 4}
 
 
+@pytest.mark.slow
 def test_an_older_worker_is_told_of_every_timer(fleet: Fleet) -> None:
     fleet.workers[1].rest("1", True)
     for how in ("one", "batch", "sql"):
@@ -294,12 +298,12 @@ def test_listen_url_may_lead_to_a_proxy_that_keeps_sessions(
     with (
         postgres_server.tables() as direct,
         bouncing(postgres_server.directory, pool_mode="session") as proxy,
-        Rota(direct, listen_url=proxy.url(), reply_timeout=2) as app,
+        Rota(direct, listen_url=proxy.url(), reply_timeout=8) as app,
     ):
         ran = threading.Semaphore(0)
         task = app.task(name="t")(lambda: ran.release())
         with working(app, poll=3600):
-            for delay in (0, 1, 0):
+            for delay in (0, 3, 0):
                 eventually(lambda: [worker.asleep for worker in app.store.workers()] == [True])
                 task.using(delay=delay).enqueue()
                 assert ran.acquire(timeout=PATIENCE)

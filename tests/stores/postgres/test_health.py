@@ -45,6 +45,7 @@ def warnings(url: str, **options: object) -> dict[StoreWarning, str]:
     return {vitals.names[text]: text for text in vitals.warnings}
 
 
+@pytest.mark.slow
 def test_supabases_default_grants_are_reported_and_another_schema_avoids_them(url: str, admin: Admin) -> None:
     admin.execute("alter default privileges in schema public grant all on tables to anon, authenticated")
     text = warnings(url)[StoreWarning.PUBLIC_ACCESS]

@@ -51,6 +51,7 @@ def test_no_new_migration_blocks_writes_while_it_indexes_finished_jobs() -> None
     assert max(found) <= LAST_BLOCKING, "use `create index concurrently`"
 
 
+@pytest.mark.slow
 def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_invalid_index(url: str) -> None:
     with start_backup(url) as backup, newer(SCRIPT):
         with Rota(url) as app:
@@ -66,6 +67,7 @@ def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_
             assert app.pending() == []
 
 
+@pytest.mark.slow
 def test_explicit_migrations_wait_for_one_build_whatever_the_timeouts(url: str, caplog: pytest.LogCaptureFixture) -> None:
     def migrate() -> list[str]:
         with Rota(f"{url}&options=-clock_timeout%3D300") as app:
@@ -93,6 +95,7 @@ def test_the_printed_sql_builds_the_index_after_the_transaction(url: str) -> Non
 
 
 @pytest.mark.parametrize("by_hand", [False, True])
+@pytest.mark.slow(unless="False")
 def test_new_tables_get_the_index_in_their_transaction(url: str, by_hand: bool) -> None:
     with newer(SCRIPT), Rota(url) as app:
         if by_hand:

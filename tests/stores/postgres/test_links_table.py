@@ -5,11 +5,13 @@ from __future__ import annotations
 from contextlib import closing
 
 import psycopg
+import pytest
 
 from rota.stores import open_store
 from support.postgres_servers import PostgresServer
 
 
+@pytest.mark.slow
 def test_roles_get_the_privileges_that_they_have_on_the_jobs(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as admin, closing(open_store(url)) as store:
         admin.execute('create role "Earlier Worker"')

@@ -47,6 +47,7 @@ def shop(url: str) -> Rota:
     return app
 
 
+@pytest.mark.slow
 def test_replication_can_copy_every_table_that_matters(postgres_server: PostgresServer) -> None:
     """No sequence, no unlogged table, and no table without a replica identity, which rejects deletes once it is published.
 

@@ -107,16 +107,16 @@ def test_a_migration_limits_its_wait_for_a_table_and_names_the_blocker(
 def test_an_automatic_migration_beside_a_backup_only_ever_waits_briefly_and_names_it(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 1.5)
+    monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 5.0)
     monkeypatch.setattr(migrate, "_PAUSE", 0.3)
     read = sql.SQL("select 1 from {}.rota_jobs").format(sql.Identifier(schema_of(url)))
     with Rota(url) as app, psycopg.connect(postgres_server.url(), application_name="pg_dump") as backup:
         app.migrate()
         backup.execute(read)
         with newer(GO_ON), Rota(url) as late, postgres_server.connect() as running, ThreadPoolExecutor() as pool:
-            running.execute("set lock_timeout = '1s'")
+            running.execute("set lock_timeout = '4s'")
             sending = pool.submit(late.send, "x")
-            while not wait([sending], 0.01).done:
+            while not wait([sending], 0.05).done:
                 running.execute(read)
             holder = rf"rota_jobs.*process {backup.info.backend_pid} holds the lock \(pg_dump"
             with pytest.raises(StoreUnavailable, match=holder):

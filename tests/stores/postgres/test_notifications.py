@@ -49,15 +49,17 @@ def heard(ear: psycopg.Connection[tuple[object, ...]]) -> int:
 
 
 @pytest.mark.parametrize("batch", [1, 20, 300])
+@pytest.mark.slow(unless="^(1|20)$")
 def test_jobs_of_any_size_notify(store: Store, ear: psycopg.Connection[tuple[object, ...]], batch: int) -> None:
     """A notification holds fewer than 8,000 bytes."""
-    for size in (7_900, 7_999, 8_000, 8_100, 100_000):
+    for size in (7_900, 7_999, 8_000, 8_100, 100_000 // batch):
         args = '["' + "x" * (size - 4) + '"]'
         store.insert([NewJob(new_id(), LONG, LONG, args, key=f"{LONG} {size} {n}") for n in range(batch)])
         assert heard(ear) == 1
     assert [count.jobs for count in store.counts()] == [5 * batch]
 
 
+@pytest.mark.slow
 def test_a_large_batch_notifies_a_few_times_at_most(store: Store, ear: psycopg.Connection[tuple[object, ...]]) -> None:
     """Each notification wakes every worker, and takes a lock that all commits of the server share."""
     store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(MANY))

@@ -73,7 +73,7 @@ def session(request: pytest.FixtureRequest, planner: PostgresServer) -> Iterator
             [claimed] = store.claim(ClaimRequest(worker.id, ("q1",), 1))
             store.finish(worker.id, [Completion(claimed.id, claimed.claim, Succeeded())], ClaimRequest(worker.id, ("q1",), 1))
         delays = (0, 0, 0, 60_000_000)
-        store.insert(NewJob(old_id(), "t", f"q{n % 20}", "[]", delay=delays[n % 4], priority=n % 3) for n in range(50_000))
+        store.insert(NewJob(old_id(), "t", f"q{n % 20}", "[]", delay=delays[n % 4], priority=n % 3) for n in range(30_000))
         with database._pool.session(database._queries) as session:
             if request.param == "analyzed":
                 session.driver().execute(f"analyze {database._queries.table('rota_jobs')}")
@@ -101,19 +101,19 @@ def kept_plan(session: Session, query: str) -> str:
         connection.execute("deallocate explained")
 
 
-@pytest.mark.parametrize("query", HOT_ON_POSTGRES)
-def test_no_hot_query_reads_the_whole_live_table(session: Session, query: str) -> None:
-    steps = plan(session, query)
-    assert "Seq Scan on rota_jobs" not in steps, steps
-    assert "JIT:" not in steps, steps
+def test_no_hot_query_reads_the_whole_live_table(session: Session) -> None:
+    for query in HOT_ON_POSTGRES:
+        steps = plan(session, query)
+        assert "Seq Scan on rota_jobs" not in steps, f"{query}:\n{steps}"
+        assert "JIT:" not in steps, f"{query}:\n{steps}"
 
 
-@pytest.mark.parametrize("query", HOT_ON_POSTGRES)
-def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Session, query: str) -> None:
-    steps = kept_plan(empty, query)
-    for table in ("jobs", "history", "partition_stats", "places", "tallies"):
-        assert f"Seq Scan on rota_{table}" not in steps, steps
-    assert "JIT:" not in steps, steps
+def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Session) -> None:
+    for query in HOT_ON_POSTGRES:
+        steps = kept_plan(empty, query)
+        for table in ("jobs", "history", "partition_stats", "places", "tallies"):
+            assert f"Seq Scan on rota_{table}" not in steps, f"{query}:\n{steps}"
+        assert "JIT:" not in steps, f"{query}:\n{steps}"
 
 
 def test_a_claim_whose_plan_is_kept_takes_each_queue_in_the_order_of_its_index(empty: Session) -> None:

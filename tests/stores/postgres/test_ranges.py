@@ -133,12 +133,12 @@ PARAMS = {
 
 
 @contextmanager
-def pinned(server: PostgresServer) -> Iterator[Rig]:
+def pinned(server: PostgresServer, *, new_tables: bool = False) -> Iterator[Rig]:
     with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
         patch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
         patch.setattr(ranges, "_FULL_SURVEY_INTERVAL", 3600)
         patch.setattr(ranges, "_CHECK_INTERVAL", 3600)
-        rig = Rig(server, stack.enter_context(server.tables()), stack)
+        rig = Rig(server, stack.enter_context(server.schema() if new_tables else server.tables()), stack)
         rig.churn(100)
         eventually(rig.survey)
         yield rig
@@ -153,9 +153,10 @@ def rig(postgres_server: PostgresServer) -> Iterator[Rig]:
 @pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("backlogs", [1, len(QUEUES)])
 @pytest.mark.slow
+@pytest.mark.full(unless="9-postgres")
 def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, backlogs: int) -> None:
     """Each queue with a backlog has an old job before the dead entries and new jobs after them."""
-    with pinned(request.getfixturevalue(server)) as rig:
+    with pinned(request.getfixturevalue(server), new_tables=True) as rig:
         rig.store.rest(rig.worker, True)
         rig.other.execute("insert into rota_rooms (name, key, look_at) values (%s, '', 0)", (MAIL,))
         rig.churn(10_000)
@@ -175,7 +176,7 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
 @pytest.mark.parametrize("server", ["postgres_server", pytest.param("stock_postgres_server", marks=pytest.mark.slow)])
 @pytest.mark.slow
 def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest, server: str) -> None:
-    with pinned(request.getfixturevalue(server)) as rig:
+    with pinned(request.getfixturevalue(server), new_tables=True) as rig:
         queries = ("hand_over", "release_held", "update_partitions", "partition_usage", "insert_permits")
         for query in queries:
             rig.buffers(query, "generic")  # the connection keeps these plans, made for empty tables

@@ -22,11 +22,12 @@ from support.postgres_servers import PostgresServer
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:
     """A schema of the test's own, whose tables do not exist yet."""
-    with postgres_server.tables() as url:
+    with postgres_server.schema() as url:
         yield url
 
 
-@pytest.mark.parametrize("name", ['a%b "c";\nd', "$1::text", ":now", "rota_jobs", "%s %(x)s", "a\\b", "select", "\u00e9" * 31])
+@pytest.mark.parametrize("name", [':now a%b "c";\nd $1::text %s %(x)s a\\b', "rota_jobs", "select", "\u00e9" * 31])
+@pytest.mark.slow(unless="now")
 def test_any_name_of_a_schema_will_do(postgres_server: PostgresServer, name: str) -> None:
     with psycopg.connect(postgres_server.url()) as own, Rota(postgres_server.url(), schema=name) as app:
         app.migrate()
@@ -39,8 +40,9 @@ def test_any_name_of_a_schema_will_do(postgres_server: PostgresServer, name: str
         own.commit()
 
 
+@pytest.mark.slow
 def test_it_works_without_a_search_path_and_without_rights_on_public(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url:
+    with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute("revoke all on schema public from public")
         store = open_store(f"{url}&{urlencode({'options': '-c search_path=', 'schema': 'My-Jobs'}, quote_via=quote)}")
@@ -49,8 +51,9 @@ def test_it_works_without_a_search_path_and_without_rights_on_public(postgres_se
         store.close()
 
 
+@pytest.mark.slow
 def test_a_role_that_may_only_read_and_write_rows_runs_once_the_tables_are_there(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url:
+    with postgres_server.database() as url:
         owner = open_store(url, schema="jobs")
         owner.open()
         owner.close()
@@ -83,6 +86,7 @@ def test_tables_of_a_newer_rota_are_refused(store_url: str, store: Store) -> Non
     other.close()
 
 
+@pytest.mark.slow
 def test_many_may_make_the_tables_at_once(store_url: str) -> None:
     barrier = threading.Barrier(8)
     stores = [open_store(store_url) for _ in range(8)]
@@ -102,8 +106,9 @@ def test_many_may_make_the_tables_at_once(store_url: str) -> None:
     assert sorted(ran) == [[]] * 7 + [[name for _, name, _ in queries.migrations("postgres")]]
 
 
+@pytest.mark.slow
 def test_the_printed_schema_makes_tables_that_need_nothing_more(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url, psycopg.connect(url, autocommit=True) as admin:
+    with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as admin:
         store = open_store(url, schema="My-Jobs")
         for _name, text in store.schema():
             admin.execute(text.encode())
@@ -114,7 +119,7 @@ def test_the_printed_schema_makes_tables_that_need_nothing_more(postgres_server:
 
 
 def test_asking_whether_the_tables_are_there_makes_none(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url:
+    with postgres_server.database() as url:
         store = open_store(url)
         assert not store.there()
         assert not store.there()
@@ -123,8 +128,9 @@ def test_asking_whether_the_tables_are_there_makes_none(postgres_server: Postgre
         store.close()
 
 
+@pytest.mark.slow
 def test_jobs_finish_and_are_counted_in_a_schema_that_was_renamed(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url:
+    with postgres_server.database() as url:
         with Rota(url, schema="before") as app:
             app.send("t")
         with psycopg.connect(url) as admin:

@@ -62,6 +62,7 @@ def test_a_turkish_database_finishes_jobs_wherever_its_migrations_stopped(
         assert [each.queue for each in app.store.pauses()] == ["B", "a10", "a2", "b"]
 
 
+@pytest.mark.slow
 def test_the_enqueue_function_ignores_the_settings_of_its_caller(url: str) -> None:
     with Rota(url) as app, psycopg.connect(url, autocommit=True) as connection:
         app.migrate()
@@ -71,6 +72,7 @@ def test_the_enqueue_function_ignores_the_settings_of_its_caller(url: str) -> No
 
 
 @pytest.mark.parametrize("encoding", ["LATIN5", "SQL_ASCII"])
+@pytest.mark.slow(unless="SQL_ASCII")
 def test_a_callers_connection_carries_any_text_and_keeps_its_encoding(url: str, encoding: str) -> None:
     with Rota(url) as app, psycopg.connect(url, client_encoding=encoding) as connection:
         echo = app.task(lambda text: None, name="echo")
@@ -81,6 +83,7 @@ def test_a_callers_connection_carries_any_text_and_keeps_its_encoding(url: str, 
         assert (first.refresh().key, json.dumps(TEXT, ensure_ascii=False) in first.row.args) == (TEXT, True)
 
 
+@pytest.mark.slow
 def test_async_and_sqlalchemy_connections_carry_any_text(url: str) -> None:
     async def enqueue() -> None:
         async with await psycopg.AsyncConnection.connect(url) as connection:
@@ -98,11 +101,13 @@ def test_async_and_sqlalchemy_connections_carry_any_text(url: str) -> None:
 
 
 @pytest.mark.parametrize("pooler", [False, True])
+@pytest.mark.slow(unless="True")
 def test_floats_are_not_rounded(url: str, pooler: bool) -> None:
     with closing(open_store(f"{url}&options=-clock_timeout%3D1234", pooler=pooler)) as store:
         assert database_of(store).read("lock_wait_limit", {}) == [(1.234,)]
 
 
+@pytest.mark.slow
 def test_a_transfer_lock_keeps_its_backslashes(url: str, tmp_path: Path) -> None:
     with Rota(url) as app:
         app.send("x")
@@ -111,6 +116,7 @@ def test_a_transfer_lock_keeps_its_backslashes(url: str, tmp_path: Path) -> None
             app.send("x")
 
 
+@pytest.mark.slow
 def test_a_full_notify_queue_is_reported_with_its_remedy() -> None:
     with closing(PostgresServer(max_notify_queue_pages="64")) as server:
         server.start()

@@ -90,8 +90,12 @@ def test_its_jobs_go_to_others_when_its_lease_has_run_out(
 
 
 @pytest.mark.usefixtures("impatient")
-def test_it_is_cut_off_where_its_user_takes_on_another_role(url: str) -> None:
-    with closing(open_store(f"{url}&options=-c%20role%3Dpg_database_owner")) as store, closing(store.line()) as line:
+def test_it_is_cut_off_where_its_user_takes_on_another_role(postgres_server: PostgresServer) -> None:
+    with (
+        postgres_server.database() as url,
+        closing(open_store(f"{url}&options=-c%20role%3Dpg_database_owner")) as store,
+        closing(store.line()) as line,
+    ):
         frozen = Frozen(store, line, url)
         store.expire(frozen.id)
         assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]

@@ -29,7 +29,6 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def store_url(postgres_server: PostgresServer) -> Iterator[str]:
-    """A schema of the test's own, whose tables are not there yet."""
     with postgres_server.tables() as url:
         yield url
 
@@ -170,7 +169,8 @@ def test_a_batch_that_fails_half_way_adds_nothing(store: Store) -> None:
     store.insert([job()])
 
 
-@pytest.mark.parametrize("count", [300, 5_000])
+@pytest.mark.parametrize("count", [300, 2_100])
+@pytest.mark.full(unless="300")
 def test_batches_with_the_same_keys_in_other_orders_do_not_deadlock(store: Store, count: int) -> None:
     keys = [f"k{n}" for n in range(count)]
     barrier = threading.Barrier(4)

@@ -155,6 +155,7 @@ def odd(postgres_server: PostgresServer) -> Iterator[str]:
             admin.execute("drop role odd")
 
 
+@pytest.mark.slow
 def test_a_password_of_odd_characters_is_that_password(postgres_server: PostgresServer, odd: str) -> None:
     with postgres_server.schema() as url:
         for escaped in (quote(odd, safe=""), quote(odd, safe="+#?")):

@@ -79,6 +79,7 @@ def test_a_job_wakes_one_worker_of_its_queue(store: Store, idle: Idle, monkeypat
 
 
 @pytest.mark.parametrize("reason", ["no channel", "scheduled job"])
+@pytest.mark.slow
 def test_older_workers_wake_all(store: Store, idle: Idle, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", NEVER)
     channels = [idle(), idle(), idle(), idle(own_channel=reason != "no channel")]
@@ -93,6 +94,7 @@ def test_an_item_wakes_a_worker_only_if_it_is_due_first_or_fills_its_batch(store
         assert len(woken([channel], wakes)) == wakes
 
 
+@pytest.mark.slow
 def test_jobs_run_although_the_woken_workers_are_frozen_or_dead(url: str, idle: Idle, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", (0.05, 0.1))
     monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())
@@ -109,6 +111,7 @@ def test_jobs_run_although_the_woken_workers_are_frozen_or_dead(url: str, idle: 
                 assert ran.acquire(timeout=30)
 
 
+@pytest.mark.slow
 def test_a_busy_worker_is_passed_over(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", NEVER)
     monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())

@@ -146,6 +146,7 @@ def test_each_sweep_of_logs_goes_on_where_the_last_one_ended(store, keys: Redis)
     assert sum(store.sweep_logs(20) for _ in range(30)) == 100
 
 
+@pytest.mark.slow
 def test_values_are_dumped_from_among_more_keys_than_one_scan_reads(store, keys: Redis) -> None:
     values, names = store.key_values(), {str(number) for number in range(30)}
     for name in names:

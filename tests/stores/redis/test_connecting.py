@@ -26,7 +26,10 @@ def sentinel_url(sentinel: Sentinel, host: str = HOST) -> str:
 @pytest.fixture(scope="module")
 def misnamed() -> Iterator[tuple[RedisServer, Sentinel]]:
     """A server and its Sentinel, whose certificate is for `localhost` and not for the address that they are reached at."""
-    with serving(listen="tls", password=SECRET, certified=("localhost",)) as server, closing(Sentinel(server)) as sentinel:
+    with (
+        serving(listen="tls", password=SECRET, certified=("localhost",)) as server,
+        closing(Sentinel(server, patience=60_000)) as sentinel,
+    ):
         sentinel.start()
         yield server, sentinel
 
@@ -65,7 +68,7 @@ def test_the_url_can_turn_the_checks_off(url: str, misnamed: tuple[RedisServer, 
 
 @pytest.mark.slow
 def test_a_matching_certificate_is_accepted() -> None:
-    with serving(listen="tls") as server, closing(Sentinel(server)) as sentinel:
+    with serving(listen="tls") as server, closing(Sentinel(server, patience=60_000)) as sentinel:
         sentinel.start()
         for url in (server.url(), f"{sentinel_url(sentinel)}?ssl_ca_certs={server.authority}"):
             with Rota(url) as app:
@@ -87,6 +90,7 @@ def test_connections_are_named_where_that_is_allowed(server: RedisServer) -> Non
     ],
     ids=["setname forbidden", "client forbidden", "client removed"],
 )
+@pytest.mark.slow
 def test_jobs_run_where_connections_cannot_be_named(options: dict[str, Any]) -> None:
     with closing(RedisServer(**options)) as server, Rota(server.url(database=2)) as app:
         server.start(anonymous=True)

@@ -173,6 +173,7 @@ def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> N
         assert len(store.insert([job()])) == 1
 
 
+@pytest.mark.slow
 def test_many_jobs_come_in_together_or_not_at_all_where_memory_runs_out_meanwhile(server: RedisServer) -> None:
     with closing(open_store(server.url(prefix="many"))) as store:
         store.open()
@@ -199,7 +200,7 @@ def test_a_replica_takes_no_writes(server: RedisServer) -> None:
 
 def test_sentinels_that_do_not_know_the_service_are_distinguished_from_a_server_that_is_unavailable() -> None:
     with serving(listen="tcp") as server:
-        sentinel = Sentinel(server)
+        sentinel = Sentinel(server, patience=60_000)
         try:
             sentinel.start()
             host, port = sentinel.address
@@ -267,6 +268,7 @@ def test_a_store_whose_connections_were_lost_goes_on(cut: Callable[[RedisServer]
         assert {row.id for row in app.store.get([first.id, second.id])} == {first.id, second.id}
 
 
+@pytest.mark.slow
 def test_lost_connections_free_their_buffers_without_a_garbage_collection() -> None:
     with serving() as server, Rota(server.url()) as app:
         app.send("task")

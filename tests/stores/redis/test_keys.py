@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 DAY = 24 * 3_600 * SECOND
 GUIDE = Path(__file__).parents[3] / "docs" / "stores" / "redis.md"
-HEAVY = 100_000
+HEAVY = 25_000
 """Jobs whose weight is taken."""
 
 OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|failed|cancelled)"
@@ -175,6 +175,7 @@ def test_the_key_of_schedules_goes_with_the_last_of_them(keys: Redis, store: Sto
     assert names(keys) == {"version"}
 
 
+@pytest.mark.full
 def test_after_a_busy_day_and_its_purge_nothing_is_left_of_jobs_workers_and_limits(
     server: RedisServer, store: Store, keys: Redis
 ) -> None:

@@ -92,6 +92,7 @@ def test_a_worker_that_is_taken_for_dead_while_it_claims_gets_nothing(store: Sto
     assert store.rooms() == []
 
 
+@pytest.mark.slow
 def test_what_a_claim_does_is_no_more_where_much_is_held(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
 
@@ -157,6 +158,7 @@ def test_a_partition_that_still_holds_jobs_is_not_pruned_and_goes_later(store: S
     assert store.rooms() == []
 
 
+@pytest.mark.slow
 def test_nothing_is_left_of_limits_once_their_jobs_are_gone(store: Store, keys: Redis) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     limits = DeclaredLimits(

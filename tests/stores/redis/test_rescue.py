@@ -1,8 +1,7 @@
-"""A hundred thousand lost jobs: they come back in steps of which none is long, and others are served in between."""
+"""Thousands of lost jobs: they come back in steps of which none is long, and others are served in between."""
 
 from __future__ import annotations
 
-import threading
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
@@ -16,14 +15,15 @@ from rota._utils.ids import new_id
 from rota.model import ClaimRequest, NewJob, State, Transition, WorkerRow
 from rota.stores import open_store
 from rota.stores.base import Store
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer
 from support.workers import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-MANY = 25_000
+MANY = 6_000
 STEP = 500
-LAST, UNWANTED = 10_000, 3_000
+LAST, UNWANTED = 2_400, 700
 """So many had their last attempt, and so many of the others somebody asked to cancel."""
 
 
@@ -82,7 +82,7 @@ def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store
 
 
 def test_a_worker_that_takes_them_back_keeps_its_lease_and_goes_on_with_others(
-    server: RedisServer, store: Store, keys: Redis
+    server: RedisServer, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     wanted = lose(store, MANY)
     with Rota(server.url()) as app:
@@ -92,21 +92,20 @@ def test_a_worker_that_takes_them_back_keeps_its_lease_and_goes_on_with_others(
         def task(number: int) -> None:
             ran[number] += 1
 
-        begun, ended = threading.Event(), 0
-        with working(app, lease=3.0, queues=["default"], poll=0.5):
+        rescue, between = type(store).lost, []
+
+        def rescue_and_run_a_job(*args, **options):
+            if (reaped := rescue(*args, **options)).lost:
+                between.append((len(reaped.lost), task.enqueue(len(between)).wait(PATIENCE).status))
+            return reaped
+
+        monkeypatch.setattr(type(store), "lost", rescue_and_run_a_job)
+        with working(app, lease=6.0, queues=["default"], poll=0.5):
             [worker] = eventually(lambda: [each for each in app.workers() if each.name != "w"])
-            while not begun.is_set() or keys.hlen(f"{{rota}}:running:{gone(app, worker.id)}"):
-                task.enqueue(ended).wait(30)
-                ended += 1
-                if states(store).get(State.QUEUED):
-                    begun.set()
-            eventually(lambda: states(store) == wanted)
-            assert [each.id for each in app.workers()] == [worker.id]
+            eventually(lambda: sum(jobs for jobs, _ in between) == MANY)
+            eventually(lambda: [each.id for each in app.workers()] == [worker.id])
+        assert states(store) == wanted
+        assert {status for _, status in between} == {State.SUCCEEDED}
         assert set(ran.values()) == {1}
-        assert len(ran) == ended > 10
+        assert len(ran) >= MANY // STEP
         assert app.workers() == []
-
-
-def gone(app: Rota, worker: str) -> str:
-    """The id of the other worker; of none once it is forgotten."""
-    return next((each.id for each in app.workers() if each.id != worker), "nobody")

@@ -31,16 +31,17 @@ def server(request: pytest.FixtureRequest) -> Iterator[RedisServer]:
         yield server
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_a_script_is_understood_and_called_what_its_text_makes_of_it(server: RedisServer, name: str) -> None:
+def test_a_script_is_understood_and_called_what_its_text_makes_of_it(server: RedisServer) -> None:
     with server.client() as client:
-        assert client.script_load(script(name).text) == script(name).digest.decode()
+        for name in NAMES:
+            print(name)  # the server's error does not name the script
+            assert client.script_load(script(name).text) == script(name).digest.decode()
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_what_a_script_names_is_made_before_it(name: str) -> None:
+@pytest.mark.slow
+def test_what_a_script_names_is_made_before_it() -> None:
     """Lua would take it for a global variable, of which there are none, and would only tell where it comes to it."""
-    assert unmade(script(name).text.decode()) == []
+    assert {name: lacking for name in NAMES if (lacking := unmade(script(name).text.decode()))} == {}
 
 
 def test_recording_successes_defines_few_functions() -> None:
@@ -69,12 +70,12 @@ def test_a_name_that_is_made_nowhere_is_found() -> None:
     assert unmade("function Links.load() end\nreturn Links.load() + Links.save()") == ["Links.save"]
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_every_key_begins_with_the_base(name: str) -> None:
-    text = script(name).text.decode()
-    assert "KEYS[2]" not in text
-    assert not re.search(r"call\('[A-Z]+', '", _code(text, keeps_texts=True))
-    assert not [command for command in NEWER if re.search(f"'{command}'", text)]
+def test_every_key_begins_with_the_base() -> None:
+    for name in NAMES:
+        text = script(name).text.decode()
+        assert "KEYS[2]" not in text, name
+        assert not re.search(r"call\('[A-Z]+', '", _code(text, keeps_texts=True)), name
+        assert not [command for command in NEWER if re.search(f"'{command}'", text)], name
 
 
 @pytest.mark.parametrize("line", ["-- Read-only.", "-- flags: ", "-- flags: readonly", "-- flags: read-only, fast", ""])
@@ -83,6 +84,7 @@ def test_a_script_without_known_flags_in_its_first_line_is_refused(line: str) ->
         _guards("get", f"{line}\n-- flags: none\nreturn 1")
 
 
+@pytest.mark.slow
 def test_only_flags_remove_the_guards_of_a_script() -> None:
     assert _guards("get", "-- flags: none\n-- Read-only. Allocates memory.") == {"lock_error", "oom_bypass"}
     assert _guards("get", "-- flags: allocates-memory\n") == {"lock_error"}

@@ -185,6 +185,7 @@ def test_the_steps_that_make_the_layout_are_commands(server: RedisServer, keys: 
         store.open()
 
 
+@pytest.mark.slow
 def test_a_small_job_weighs_less_than_five_hundred_bytes(store: Store, keys: Redis) -> None:
     def weight() -> int:
         return int(keys.info("memory")["used_memory"])
@@ -282,6 +283,7 @@ def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: 
     eventually(lambda: server.clients().keys() <= before.keys())
 
 
+@pytest.mark.slow
 def test_a_notification_on_a_channel_of_another_prefix_wakes_nobody(server: RedisServer, store: Store) -> None:
     with closing(open_store(server.url(prefix="other"))) as other:
         other.rest(join(other), True)

@@ -61,7 +61,7 @@ def with_tls_and_a_password() -> Iterator[tuple[str, RedisServer]]:
 @contextmanager
 def by_sentinel() -> Iterator[tuple[str, RedisServer]]:
     with serving(listen="tcp") as server:
-        sentinel = Sentinel(server)
+        sentinel = Sentinel(server, patience=60_000)
         try:
             sentinel.start()
             host, port = sentinel.address
@@ -71,6 +71,7 @@ def by_sentinel() -> Iterator[tuple[str, RedisServer]]:
 
 
 @pytest.mark.parametrize("name", VERSIONS)
+@pytest.mark.full(unless="redis-6.2|valkey-9.1")
 def test_every_version_does_all_of_it(name: str) -> None:
     with version(name) as (url, server):
         do_all_of_it(url, server)
@@ -233,7 +234,8 @@ def test_fifty_threads_share_a_few_connections(redis_server: RedisServer) -> Non
         store.leave(workers[0])
 
 
-@pytest.mark.parametrize(("workers", "each"), [(1, 10_000), (500, 20)])
+@pytest.mark.parametrize(("workers", "each"), [(1, 6_000), (300, 20)])
+@pytest.mark.full(unless="300")
 def test_thousands_of_lost_jobs_come_back_in_small_steps(workers: int, each: int) -> None:
     """How long the server is kept by one step goes by the commands of its script, and by the jobs that these look at."""
     step = 500

@@ -48,7 +48,7 @@ def fill(store: Store) -> str:
 
 
 def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:
-    with postgres_server.tables() as url:
+    with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)
         schema = str(store.vitals().facts["schema"])
@@ -64,7 +64,7 @@ def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: 
 
 def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:
     """Also where a thousand jobs are held, and a thousand run under the same limit."""
-    with postgres_server.tables() as url:
+    with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)
         schema = str(store.vitals().facts["schema"])
@@ -122,7 +122,7 @@ def test_claims_wade_through_little_of_what_an_old_transaction_keeps(
     postgres_server: PostgresServer,
 ) -> None:
     """A worker's claims leave off where the last one did; from the front each would pass every job that was done before."""
-    with postgres_server.tables() as url, Rota(url) as app, psycopg.connect(url.split("&schema=")[0]) as old:
+    with postgres_server.schema() as url, Rota(url) as app, psycopg.connect(url.split("&schema=")[0]) as old:
         ran = []
         app.task(name="t")(lambda: ran.append(1))
         schema = str(app.stats().facts["schema"])

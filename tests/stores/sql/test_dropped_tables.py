@@ -97,6 +97,7 @@ def test_alembic_leaves_a_store_in_another_schema_alone(postgres_server):
 @pytest.mark.slow
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize(("version", "options"), [("1.13.3", "{'include_object': include_object}"), ("1.18.0", "{}")])
+@pytest.mark.full
 def test_older_versions_of_alembic(url, tmp_path, version, options):
     install = [
         "uv",
@@ -131,6 +132,7 @@ def test_a_store_whose_tables_were_all_dropped_is_rebuilt(url, db):
     assert works(url)
 
 
+@pytest.mark.full(unless="sqlite")
 def test_any_dropped_tables_are_created_again(url, db):
     before, tables = shape(db), migrate.tables(db.dialect.name.removesuffix("ql"), 10_000)
     for dropped in [*([table] for table in tables[1:]), tables[1:], tables]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Iterator
 from contextlib import closing
 from urllib.parse import unquote
 
@@ -13,19 +12,13 @@ from psycopg import sql
 
 from rota.rules.limit_sizes import Concurrency
 from rota.rules.limits import Limit
-from rota.stores import open_store
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, put
 from rota.testing.contract.limit_helpers import MAIL, ONE, admit, admit_all, completion_of, job, join_worker, mail
 
+pytestmark = pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+
 HOUR = 3_600_000_000
-
-
-@pytest.fixture
-def store(shared_url: str) -> Iterator[Store]:
-    with closing(open_store(shared_url)) as store:
-        store.open()
-        yield store
 
 
 def notes(url: str) -> int:
@@ -40,38 +33,39 @@ def notes(url: str) -> int:
 
 @pytest.mark.parametrize(("size", "jobs", "enough"), [(40, 600, 4), (1_000_000, 1_500, 70)])
 @pytest.mark.slow
-def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, shared_url: str, size: int, jobs: int, enough: int) -> None:
+@pytest.mark.full(unless="40-600")
+def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, store_url: str, size: int, jobs: int, enough: int) -> None:
     limits, worker = mail(concurrency=size), join_worker(store)
     put(store, *(job() for _ in range(jobs)))
     most = 0
     while claims := admit_all(store, worker, limits, slots=15):
         store.finish(worker, [completion_of(claimed) for claimed in claims], now=NOW)
-        most = max(most, notes(shared_url))
+        most = max(most, notes(store_url))
     assert most <= enough
 
 
-def test_notes_go_with_their_partitions(store: Store, shared_url: str) -> None:
+def test_notes_go_with_their_partitions(store: Store, store_url: str) -> None:
     worker = join_worker(store)
     put(store, job(), job())
     [claimed] = admit(store, worker, ONE).claimed
     store.prune({}, 100, now=NOW + HOUR)
-    assert notes(shared_url) == 1
+    assert notes(store_url) == 1
     store.finish(worker, [completion_of(claimed)], now=NOW)
     [second] = admit_all(store, worker, ONE)
     store.finish(worker, [completion_of(second)], now=NOW)
     store.prune({}, 100, now=NOW + HOUR)
-    assert (notes(shared_url), store.rooms()) == (0, [])
+    assert (notes(store_url), store.rooms()) == (0, [])
 
 
-def test_a_pruning_keeps_up_with_many_new_keys(store: Store, shared_url: str) -> None:
+def test_a_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> None:
     """Each makes a room, and a worker may meet thousands a second."""
     limits, worker = mail(concurrency=Limit(1, key=lambda tenant: tenant)), join_worker(store)
     put(store, *(job(arguments={"tenant": tenant}) for tenant in range(90)))
     claims = admit_all(store, worker, limits, slots=90)
     store.finish(worker, [completion_of(claimed) for claimed in claims], now=NOW)
-    assert (len(claims), notes(shared_url)) == (90, 90)
+    assert (len(claims), notes(store_url)) == (90, 90)
     store.prune({}, 1, now=NOW + HOUR)
-    assert notes(shared_url) == 0
+    assert notes(store_url) == 0
 
 
 def test_a_smaller_size_that_was_set_counts_what_runs_and_not_what_ran(store: Store) -> None:

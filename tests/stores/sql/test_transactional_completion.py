@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 
@@ -17,14 +18,16 @@ from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, f
 from support.effects import Connection, connect
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
+from support.stores import ready_url
 from support.workers import eventually
 
 NONE: frozenset[str] = frozenset()
 
 
-@pytest.fixture
-def store_url(shared_url: str) -> str:
-    return shared_url
+@pytest.fixture(params=["sqlite", "postgres"])
+def store_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+    with ready_url(request.param, request, tmp_path) as url:
+        yield url
 
 
 @pytest.fixture
@@ -200,7 +203,8 @@ def test_a_cancel_waits_for_the_commit_and_comes_too_late(postgres: tuple[Store,
 
 
 def waiting_for_a_lock(own: Connection) -> bool:
-    [[count]] = own.execute("select count(*) from pg_stat_activity where wait_event_type = 'Lock'").fetchall()
+    # Unlike pg_locks, pg_stat_activity does not change within a transaction.
+    [[count]] = own.execute("select count(*) from pg_locks where not granted").fetchall()
     return bool(count)
 
 

@@ -61,6 +61,7 @@ def test_postgres_ends_a_migration_whose_process_stands_still(
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
+@pytest.mark.slow(unless="sqlite")
 def test_a_store_without_limits_gets_them_and_keeps_its_jobs(
     kind: str, tmp_path: Path, postgres_server: PostgresServer
 ) -> None:

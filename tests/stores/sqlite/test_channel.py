@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from itertools import count
 from pathlib import Path
+from shutil import copyfile
 from typing import Any
 
 import pytest
@@ -41,7 +42,8 @@ class Idle:
 
 
 @pytest.fixture
-def store(tmp_path: Path) -> Iterator[Store]:
+def store(tmp_path: Path, sqlite_tables: Path) -> Iterator[Store]:
+    copyfile(sqlite_tables, tmp_path / "jobs.db")
     with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
         yield store
 

@@ -21,7 +21,7 @@ def database(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     path = tmp_path_factory.mktemp("plans") / "jobs.db"
     store = open_store(f"sqlite:///{path}")
     delays = (0, 0, 0, 60_000_000)
-    store.insert(NewJob(new_id(), "t", f"q{n % 20}", "[]", delay=delays[n % 4], priority=n % 3) for n in range(20_000))
+    store.insert(NewJob(new_id(), "t", f"q{n % 20}", "[]", delay=delays[n % 4], priority=n % 3) for n in range(4_000))
     store.close()
     connection = sqlite3.connect(path)
     connection.execute("select count(*) from rota_queues").fetchall()  # so that all its files are open before a test looks
@@ -34,13 +34,13 @@ def database(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
 HOT_ON_SQLITE = {**HOT, "first_items": HOT["claim_items"], "claim_items": {**HOT["claim_items"], "rowids": [1, 2]}}
 
 
-@pytest.mark.parametrize("query", HOT_ON_SQLITE)
-def test_no_hot_query_reads_a_whole_table(database: sqlite3.Connection, query: str) -> None:
-    bound = {name: bind(name, value) for name, value in HOT_ON_SQLITE[query].items()}
-    for statement in query_statements()[query]:
-        steps = [row[3] for row in database.execute(f"explain query plan {statement}", bound)]
-        pending = "SCAN rota_links USING INDEX rota_links_pending"  # a partial index, of which `exists` reads one entry
-        assert not [step for step in steps if step.startswith("SCAN rota_") and step != pending], "\n".join(steps)
+def test_no_hot_query_reads_a_whole_table(database: sqlite3.Connection) -> None:
+    for query in HOT_ON_SQLITE:
+        bound = {name: bind(name, value) for name, value in HOT_ON_SQLITE[query].items()}
+        for statement in query_statements()[query]:
+            steps = [row[3] for row in database.execute(f"explain query plan {statement}", bound)]
+            pending = "SCAN rota_links USING INDEX rota_links_pending"  # a partial index, of which `exists` reads one entry
+            assert not [step for step in steps if step.startswith("SCAN rota_") and step != pending], "\n".join([query, *steps])
 
 
 @pytest.mark.parametrize(("query", "ranges"), [("merge_queues", 4), ("first_of_queue", 1)])

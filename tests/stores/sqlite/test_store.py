@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import multiprocessing
 import os
 import sqlite3
 import subprocess
 import sys
-import threading
 from collections.abc import Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
@@ -30,9 +28,8 @@ from rota.stores.sqlite.database import SqliteDatabase
 from rota.stores.sqlite.engine import FileEngine
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.testing.contract.channel_helpers import notified
+from support import warm
 from support.workers import eventually, working
-
-spawn = multiprocessing.get_context("spawn")
 
 
 def job(**fields: object) -> NewJob:
@@ -138,11 +135,15 @@ def test_it_works_without_a_write_ahead_log(path: Path, url: str) -> None:
     store.close()
 
 
-def _create(url: str, barrier: threading.Barrier) -> None:
-    barrier.wait()
-    store = open_store(url)
-    store.insert([job()])
-    store.close()
+CREATE = """
+import sys
+from rota import Rota
+
+print(flush=True)
+sys.stdin.read()
+with Rota(sys.argv[1]) as app:
+    app.send("t")
+"""
 
 
 @pytest.mark.slow
@@ -151,13 +152,14 @@ def test_ten_processes_may_make_the_file_at_once(url: str, store: Store) -> None
     path = Path(url.removeprefix("sqlite:///"))
     for file in path.parent.glob("jobs.db*"):
         file.unlink()
-    barrier = spawn.Barrier(10)
-    makers = [spawn.Process(target=_create, args=(url, barrier)) for _ in range(10)]
-    for maker in makers:
-        maker.start()
-    for maker in makers:
-        maker.join()
-    assert [maker.exitcode for maker in makers] == [0] * 10
+    with ExitStack() as stack:
+        command = [sys.executable, "-c", CREATE, url]
+        makers = [stack.enter_context(warm.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)) for _ in range(10)]
+        for maker in makers:
+            maker.stdout.readline()
+        for maker in makers:
+            maker.stdin.close()
+    assert [maker.returncode for maker in makers] == [0] * 10
     assert [count.jobs for count in store.counts()] == [10]
 
 
@@ -207,7 +209,7 @@ def test_the_log_shrinks_again_after_a_reader_that_held_it(path: Path, store: St
     reader = sqlite3.connect(path, isolation_level=None)
     reader.execute("begin")
     reader.execute("select count(*) from rota_jobs").fetchone()
-    store.insert(NewJob(new_id(), "t", "q", "x" * 1000) for _ in range(120_000))
+    store.insert(NewJob(new_id(), "t", "q", "x" * 50_000) for _ in range(2_400))
     log = Path(f"{path}-wal")
     assert log.stat().st_size > 100 << 20
     reader.close()
@@ -223,6 +225,7 @@ def test_heavy_jobs_are_claimed_alongside_light_ones(store: Store) -> None:
     assert [len(claimed.args) - 2 for claimed in store.claim(ClaimRequest(me, ("q",), 10))] == sizes
 
 
+@pytest.mark.slow
 def test_a_forked_child_opens_anew(url: str) -> None:
     code = f"""if True:
         import os
@@ -239,7 +242,7 @@ def test_a_forked_child_opens_anew(url: str) -> None:
         store.insert([NewJob(new_id(), "t", "q", "[]")])
         print([count.jobs for count in store.counts()])
     """
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    done = warm.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert done.stdout.strip() == "[4]", done.stderr
 
 

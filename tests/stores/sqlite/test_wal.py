@@ -116,6 +116,7 @@ def _sealed(store: Store, do: Callable[[], object]) -> None:
     assert store.unseal(seal)
 
 
+@pytest.mark.slow
 def test_after_each_operation_the_log_can_be_emptied(path: Path, store: Store) -> None:
     jobs = store.insert(NewJob(new_id(), "t", "q", "[[],{}]") for _ in range(1_000))
     with closing(sqlite3.connect(path, isolation_level=None)) as other:

@@ -6,6 +6,7 @@ import json
 import sqlite3
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path
+from shutil import copyfile
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
@@ -55,10 +56,9 @@ class Shop:
 
 
 @pytest.fixture
-def sqlite_shop(tmp_path: Path) -> Iterator[Shop]:
-    url = f"sqlite:///{tmp_path / 'shop.db'}"
+def sqlite_shop(tmp_path: Path, sqlite_tables: Path) -> Iterator[Shop]:
+    url = f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'shop.db')}"
     with Rota(url) as app:
-        app.migrate()
         assert app.store
         reader = sqlite3.connect(tmp_path / "shop.db", isolation_level=None)
         reader.execute("create table orders (number integer)")
@@ -74,7 +74,7 @@ _TABLES = ("rota_jobs", "rota_history", "rota_attempts", "rota_links", "rota_wor
 @pytest.fixture(scope="session")
 def postgres_tables(postgres_server: PostgresServer) -> Iterator[str]:
     """A database's URL: the store's tables are made once, since that takes longer than a test."""
-    with postgres_server.database(tables=True) as url:
+    with postgres_server.database() as url:
         with Rota(url, schema=SCHEMA) as app, postgres_server.connect(urlsplit(url).path[1:]) as admin:
             app.migrate()
             admin.execute("create table orders (number integer)")

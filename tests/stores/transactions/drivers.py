@@ -19,6 +19,7 @@ import asyncpg
 import django
 import django.conf
 import psycopg
+import pytest
 import sqlalchemy
 from django.db import connections, transaction
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
@@ -355,3 +356,9 @@ POSTGRES: dict[str, tuple[Opener, bool]] = {
 }
 
 DRIVERS: Sequence[tuple[str, str]] = [*(("sqlite", name) for name in SQLITE), *(("postgres", name) for name in POSTGRES)]
+
+
+def on_drivers(*names: str) -> pytest.MarkDecorator:
+    """Run a test on these drivers only."""
+    kinds = {name: kind for kind, name in DRIVERS}
+    return pytest.mark.parametrize("driver", [(kinds[name], name) for name in names], ids=names)

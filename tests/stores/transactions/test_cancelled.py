@@ -19,6 +19,7 @@ from support.workers import eventually
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+@pytest.mark.slow(unless="asyncpg")
 def test_a_cancelled_coroutine_sees_only_the_cancellation_in_autocommit_mode(postgres_shop: Shop, driver: str) -> None:
     async def main() -> None:
         with psycopg.connect(postgres_shop.url) as holder, psycopg.connect(postgres_shop.url, autocommit=True) as admin:

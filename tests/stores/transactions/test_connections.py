@@ -228,6 +228,7 @@ def test_a_connection_that_commits_each_statement_commits_the_job(way: str, requ
 
 
 @pytest.mark.parametrize(("kind", "driver"), [("sqlite", ""), ("postgres", "psycopg"), ("postgres", "pg8000")])
+@pytest.mark.slow(unless="pg8000")
 def test_an_engine_that_commits_each_statement_commits_the_job(kind: str, driver: str, request: pytest.FixtureRequest) -> None:
     shop: Shop = request.getfixturevalue(f"{kind}_shop")
     with (
@@ -248,6 +249,7 @@ def test_an_engine_that_commits_each_statement_commits_the_job(kind: str, driver
 
 
 @pytest.mark.parametrize(("kind", "driver"), [("sqlite", "aiosqlite"), ("postgres", "psycopg"), ("postgres", "asyncpg")])
+@pytest.mark.slow(unless="psycopg")
 def test_an_async_engine_that_commits_each_statement_commits_the_job(
     kind: str, driver: str, request: pytest.FixtureRequest
 ) -> None:
@@ -354,6 +356,7 @@ print(*sys.modules)
 """
 
 
+@pytest.mark.slow
 def test_no_driver_is_imported_but_the_callers_own(tmp_path: Path) -> None:
     path = str(tmp_path / "shop.db")
     command = [sys.executable, "-c", ONE_DRIVER, f"sqlite:///{path}", path]
@@ -362,6 +365,7 @@ def test_no_driver_is_imported_but_the_callers_own(tmp_path: Path) -> None:
     assert loaded & {"aiosqlite", "asyncio", "asyncpg", "django", "psycopg", "sqlalchemy"} == set()
 
 
+@pytest.mark.slow
 def test_without_a_connection_no_driver_adapter_is_imported() -> None:
     command = [sys.executable, "-c", "from rota import Rota; import sys; Rota('memory://').send('t'); print(*sys.modules)"]
     loaded = subprocess.run(command, capture_output=True, text=True, check=True).stdout.split()

@@ -53,6 +53,7 @@ def test_coroutines_that_wait_for_keys_delay_no_other(app: Rota, url: str) -> No
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_threads_that_wait_leave_connections_for_others(app: Rota, url: str) -> None:
     task = app.named("t")
     with ThreadPoolExecutor(len(KEYS) + 1) as pool, psycopg.connect(conninfo_of(url)) as own:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import sqlite3
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import AsyncExitStack, ExitStack, closing, suppress
 from inspect import isawaitable
 from typing import Any
@@ -24,7 +24,7 @@ from starlette.testclient import TestClient
 from rota.errors import JobNotFound, StoreUnavailable
 from rota.testing import fresh_store
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import Own, Undone, an_async_engine, an_engine
+from stores.transactions.drivers import DRIVERS, Own, Undone, an_async_engine, an_engine, on_drivers
 
 Reports = Callable[[], list[str]]
 
@@ -39,15 +39,17 @@ async def call(own: Own, method: str) -> None:
         await result
 
 
-@pytest.fixture
-def on_watched(driver: tuple[str, str], on: Callable[..., None]) -> Callable[[Callable[[Own], Awaitable[None]]], None]:
-    """`on`, for the drivers that begin transactions by themselves and show their end."""
-    if driver[1].startswith(("sqlite3", "asyncpg", "Django", "psycopg, autocommit")):
-        pytest.skip("covered below, or its blocks always commit or roll back")
-    return on
+WATCHED = pytest.mark.parametrize(
+    "driver",
+    [pair for pair in DRIVERS if not pair[1].startswith(("sqlite3", "asyncpg", "Django", "psycopg, autocommit"))],
+    ids=lambda pair: pair[1],
+)
+"""The drivers that begin transactions by themselves and show their end."""
 
 
-def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on_watched: Any, reports: Reports) -> None:
+@WATCHED
+@pytest.mark.slow(unless="^aiosqlite|sqlite3|^psycopg$|Session, asyncpg")
+def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on: Any, reports: Reports) -> None:
     def committed(own: Own) -> Any:
         return own.enqueue(shop.send_receipt.using(connection=own.connection), 1)
 
@@ -57,14 +59,16 @@ def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on_watched: Any
         await own.enqueue(shop.app.named("late").using(connection=own.connection), 2)
         await call(own, "close")
 
-    on_watched(use)
+    on(use)
     [report] = reports()
     assert "(late), enqueued at " in report
     assert "drivers.py:" in report
     assert shop.found() == ([], [1])
 
 
-def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on_watched: Any, reports: Reports) -> None:
+@WATCHED
+@pytest.mark.slow(unless="^aiosqlite|sqlite3|^psycopg$|Session, asyncpg")
+def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on: Any, reports: Reports) -> None:
     async def rolled_back(own: Own) -> None:
         task = shop.send_receipt.using(connection=own.connection)
         await own.enqueue(task, 1)
@@ -80,15 +84,16 @@ def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on_watched: Any, reports
         await own.enqueue(shop.send_receipt.using(connection=own.connection), 3)
         raise Undone
 
-    on_watched(rolled_back)
+    on(rolled_back)
     with suppress(Undone):
-        on_watched(failed)
+        on(failed)
     assert reports() == []
     assert shop.found() == ([], [])
 
 
 @pytest.mark.parametrize("raises_again", [False, True])
-def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on_watched: Any, reports: Reports, raises_again: bool) -> None:
+@on_drivers("aiosqlite", "psycopg", "SQLAlchemy Session, sqlite3", "SQLAlchemy AsyncSession, asyncpg")
+def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on: Any, reports: Reports, raises_again: bool) -> None:
     async def use(own: Own) -> None:
         try:
             raise Undone
@@ -104,12 +109,13 @@ def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on_watched: Any
                 await call(own, "close")
 
     with suppress(KeyError):
-        on_watched(use)
+        on(use)
     assert len(reports()) == (0 if raises_again else 1)
 
 
 @pytest.mark.parametrize("in_savepoint", [False, True])
 @pytest.mark.parametrize("kind", ["psycopg", "async psycopg", "session", "async session"])
+@pytest.mark.slow(unless="False|^psycopg")
 def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Reports, kind: str, in_savepoint: bool) -> None:
     shop = postgres_shop
 
@@ -158,14 +164,23 @@ def test_a_failed_block_reports_only_its_own_jobs(postgres_shop: Shop, reports: 
     assert "(lost)" in report
 
 
-def test_a_released_savepoint_commits_nothing(shop: Shop, on_watched: Any, reports: Reports) -> None:
+@on_drivers(
+    "aiosqlite",
+    "psycopg",
+    "psycopg, async",
+    "SQLAlchemy Session, sqlite3",
+    "SQLAlchemy Connection, psycopg",
+    "SQLAlchemy AsyncConnection, asyncpg",
+)
+@pytest.mark.slow(unless="sqlite|async")
+def test_a_released_savepoint_commits_nothing(shop: Shop, on: Any, reports: Reports) -> None:
     async def use(own: Own) -> None:
         await own.run(shop.order(1))
         async with own.savepoint():
             await own.enqueue_many(shop.send_receipt.using(connection=own.connection), [(1,), (2,)])
         await call(own, "close")
 
-    on_watched(use)
+    on(use)
     assert len(reports()) == 1
 
 
@@ -200,6 +215,7 @@ def test_a_close_reports_only_the_jobs_that_it_discards(shop: Shop, on: Any, rep
     assert (["(lost)" in report for report in reports()], shop.found()) == ([True], ([], [0]))
 
 
+@pytest.mark.slow
 def test_a_session_that_is_never_closed_is_reported(sqlite_shop: Shop, reports: Reports) -> None:
     with an_engine(sqlite_shop.url) as engine:
         sqlite_shop.send_receipt.using(connection=Session(engine)).enqueue(1)
@@ -230,6 +246,7 @@ def test_sqlite3_keeps_its_trace_callback_outside_tests(sqlite_shop: Shop) -> No
 
 
 @pytest.mark.parametrize("kind", ["sync", "async"])
+@pytest.mark.slow
 def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) -> None:
     shop, web = sqlite_shop, FastAPI()
 

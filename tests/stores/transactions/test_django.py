@@ -67,6 +67,7 @@ def test_outside_of_atomic_the_job_is_committed(sqlite_shop: Shop) -> None:
 
 @ON_BOTH
 @pytest.mark.parametrize("options", [{}, {"key": "k"}, {"key": "k", "key_until": "forever"}, {"sequence": "s"}])
+@pytest.mark.slow(unless="sqlite|options3")
 def test_with_autocommit_off_the_job_follows_the_transaction(shop: Shop, options: dict[str, Any]) -> None:
     with django_alias(shop.url) as connection:
         connection.set_autocommit(False)

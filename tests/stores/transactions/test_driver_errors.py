@@ -132,6 +132,7 @@ def test_a_transaction_that_is_in_conflict_with_another(postgres_shop: Shop) -> 
 
 
 @pytest.mark.parametrize("name", POSTGRES)
+@pytest.mark.slow(unless="^(psycopg|asyncpg)$|Django")
 def test_every_driver_reports_a_transaction_that_failed_before(name: str, postgres_shop: Shop) -> None:
     opener, blocking = POSTGRES[name]
 

@@ -9,8 +9,9 @@ import pytest
 
 from rota import ArgumentsError, ConfigError, State
 from stores.transactions.conftest import Shop, argument
-from stores.transactions.drivers import Own, Undone
+from stores.transactions.drivers import Own, Undone, on_drivers
 from support.app_helpers import WORDS
+from support.stores import MAIN_DRIVERS
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.slow
@@ -33,6 +34,15 @@ def test_after_the_commit_the_job_is_there_with_what_belongs_to_it(shop: Shop, o
     on(use)
 
 
+@on_drivers(
+    "sqlite3",
+    "aiosqlite",
+    "psycopg",
+    "asyncpg",
+    "SQLAlchemy Session, psycopg",
+    "SQLAlchemy AsyncSession, asyncpg",
+    "Django, psycopg",
+)
 def test_a_lasting_key_commits_and_rolls_back_with_its_job(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         once = shop.send_receipt.using(connection=own.connection, key="k", key_until="1h")
@@ -67,6 +77,7 @@ def test_after_a_rollback_it_never_was(shop: Shop, on: On) -> None:
     on(use)
 
 
+@MAIN_DRIVERS
 def test_a_savepoint_that_is_rolled_back_takes_its_jobs_along(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         to_send = shop.send_receipt.using(connection=own.connection)
@@ -99,6 +110,15 @@ def test_a_savepoint_comes_before_all_else_in_a_transaction(shop: Shop, on: On) 
     on(use)
 
 
+@on_drivers(
+    "sqlite3",
+    "aiosqlite",
+    "psycopg",
+    "asyncpg",
+    "SQLAlchemy Session, psycopg",
+    "SQLAlchemy AsyncSession, asyncpg",
+    "Django, psycopg",
+)
 def test_a_key_is_held_by_jobs_outside_and_inside_of_the_transaction(shop: Shop, on: On) -> None:
     outside = shop.send_receipt.using(key="receipt:1").enqueue(1)
 
@@ -115,6 +135,7 @@ def test_a_key_is_held_by_jobs_outside_and_inside_of_the_transaction(shop: Shop,
     on(use)
 
 
+@MAIN_DRIVERS
 def test_many_come_in_together_with_their_options(shop: Shop, on: On) -> None:
     outside = shop.send_receipt.using(key="one").enqueue(0)
 
@@ -131,6 +152,7 @@ def test_many_come_in_together_with_their_options(shop: Shop, on: On) -> None:
     on(use)
 
 
+@MAIN_DRIVERS
 def test_many_are_all_or_none_though_the_transaction_goes_on(shop: Shop, on: On) -> None:
     def calls() -> Iterator[tuple[object, ...]]:
         yield from ((number,) for number in range(2_100))  # more than go into one statement
@@ -150,6 +172,15 @@ def test_many_are_all_or_none_though_the_transaction_goes_on(shop: Shop, on: On)
     on(use)
 
 
+@on_drivers(
+    "sqlite3",
+    "aiosqlite",
+    "psycopg",
+    "asyncpg",
+    "SQLAlchemy Session, psycopg",
+    "SQLAlchemy AsyncSession, asyncpg",
+    "Django, psycopg",
+)
 def test_in_a_block_every_job_of_the_app_goes_over_the_connection(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         with pytest.raises(Undone):
@@ -169,6 +200,7 @@ def test_in_a_block_every_job_of_the_app_goes_over_the_connection(shop: Shop, on
     on(use)
 
 
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg", "SQLAlchemy Session, psycopg", "Django, psycopg")
 def test_a_sleeping_worker_starts_the_job_promptly_once_it_is_committed(shop: Shop, on: On) -> None:
     with working(shop.app, **SELDOM):
         eventually(lambda: shop.app.workers()[0].asleep)
@@ -182,6 +214,7 @@ def test_a_sleeping_worker_starts_the_job_promptly_once_it_is_committed(shop: Sh
         on(use)
 
 
+@MAIN_DRIVERS
 def test_a_connection_to_another_database_is_refused_and_goes_on_working(shop: Shop, on: On, driver: tuple[str, str]) -> None:
     if "Django" in driver[1]:  # it has the store wait for its commit: see test_django.py
         return
@@ -197,6 +230,7 @@ def test_a_connection_to_another_database_is_refused_and_goes_on_working(shop: S
     on(use, shop.elsewhere)
 
 
+@MAIN_DRIVERS
 def test_the_other_method_is_named_where_the_wrong_one_is_called(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         task = shop.send_receipt.using(connection=own.connection)
@@ -215,6 +249,17 @@ def test_the_other_method_is_named_where_the_wrong_one_is_called(shop: Shop, on:
     on(use)
 
 
+@on_drivers(
+    "sqlite3",
+    "aiosqlite",
+    "psycopg",
+    "psycopg, async",
+    "asyncpg",
+    "SQLAlchemy Session, sqlite3",
+    "SQLAlchemy Connection, pg8000",
+    "SQLAlchemy AsyncSession, asyncpg",
+    "Django, psycopg",
+)
 def test_queues_keys_and_arguments_arrive_as_they_are(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         async with own.transaction():

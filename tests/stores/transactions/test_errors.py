@@ -126,6 +126,7 @@ def test_in_eager_mode_the_connection_is_looked_at_and_the_task_function_runs_at
 @pytest.mark.parametrize(
     "error", [FileNotFoundError("orders.csv"), psycopg.OperationalError("elsewhere")], ids=("file", "driver")
 )
+@pytest.mark.slow(unless="file-asyncpg")
 def test_what_is_raised_where_the_jobs_are_made_stays_what_it_is(name: str, error: Exception, postgres_shop: Shop) -> None:
     opener, blocking_one = POSTGRES[name]
 

@@ -40,6 +40,7 @@ OPENERS: dict[str, tuple[Opener, bool]] = SQLITE | {
 
 
 @pytest.mark.parametrize("name", OPENERS)
+@pytest.mark.slow(unless="^(sqlite3|aiosqlite|Django)")
 def test_a_rollback_undoes_every_kind_of_first_write(sqlite_shop: Shop, name: str) -> None:
     app, task = sqlite_shop.app, sqlite_shop.send_receipt
     waiting = app.task(name="ask")(lambda: current_job().receive("answer")).enqueue()

@@ -13,10 +13,7 @@ from rota.errors import StoreError
 from rota.model import Inserted, NewJob
 from rota.stores.transactions.enqueue import ainsert, insert
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import Own
-from support.stores import MAIN_DRIVERS
-
-pytestmark = MAIN_DRIVERS
+from stores.transactions.drivers import Own, on_drivers
 
 
 def receipt(id: str, number: int) -> NewJob:
@@ -24,6 +21,18 @@ def receipt(id: str, number: int) -> NewJob:
 
 
 @pytest.mark.parametrize("others", [0, 2])
+@on_drivers(
+    "sqlite3",
+    "aiosqlite",
+    "psycopg",
+    "psycopg, autocommit",
+    "psycopg, async",
+    "asyncpg",
+    "SQLAlchemy Session, sqlite3",
+    "SQLAlchemy AsyncSession, asyncpg",
+    "Django, psycopg",
+)
+@pytest.mark.slow(unless="sqlite|^psycopg.*2")
 def test_a_collision_adds_nothing_even_if_the_caller_commits(shop: Shop, on: Callable[..., None], others: int) -> None:
     store = shop.app.store
     stored, taken = receipt(new_id(), 1), receipt(new_id(), 2)

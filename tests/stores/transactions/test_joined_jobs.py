@@ -16,10 +16,7 @@ from rota.model import Edit, State
 from rota.stores.postgres.queries import Queries
 from rota.testing.contract.helpers import OUTCOMES, claim_request, finish, ids, join
 from stores.transactions.conftest import SCHEMA, Shop
-from stores.transactions.drivers import Own, path_of
-from support.stores import MAIN_DRIVERS
-
-pytestmark = MAIN_DRIVERS
+from stores.transactions.drivers import Own, on_drivers, path_of
 
 
 def rebuild(shop: Shop, **options: Any) -> Any:
@@ -31,6 +28,7 @@ def claimed(shop: Shop) -> list[str]:
 
 
 @pytest.mark.parametrize("many", [False, True], ids=["enqueue", "enqueue_many"])
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg, from a pool")
 def test_the_joined_job_is_claimed_after_the_commit_and_others_before(
     shop: Shop, on: Callable[..., None], driver: tuple[str, str], many: bool
 ) -> None:
@@ -126,6 +124,7 @@ def test_a_job_that_started_after_the_snapshot_is_not_joined(postgres_shop: Shop
 
 
 @pytest.mark.parametrize("isolation", ["READ_COMMITTED", "REPEATABLE_READ"])
+@pytest.mark.slow
 def test_no_claim_slips_in_between_the_enqueue_and_the_commit(postgres_shop: Shop, isolation: str) -> None:
     shop, store = postgres_shop, postgres_shop.app.store
     worker, stop = join(store), threading.Event()

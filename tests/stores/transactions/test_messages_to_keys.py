@@ -11,7 +11,7 @@ import pytest
 
 from rota import current_job
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import Own, Undone
+from stores.transactions.drivers import Own, Undone, on_drivers
 from support.stores import MAIN_DRIVERS
 
 pytestmark = [pytest.mark.slow, MAIN_DRIVERS]
@@ -22,6 +22,7 @@ def reader(shop: Shop, read: list[int], **options: Any) -> Any:
     return shop.app.task(name="one", **options)(lambda: read.append(current_job().receive_next("n", int))).using(key="ada")
 
 
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg", "SQLAlchemy Connection, psycopg", "SQLAlchemy Connection, pg8000")
 def test_the_job_the_message_and_its_id_roll_back_together(shop: Shop, on: Callable[..., None]) -> None:
     task = reader(shop, read := list[int]())
 

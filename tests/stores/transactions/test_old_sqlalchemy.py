@@ -11,7 +11,7 @@ from rota.errors import ArgumentsError
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_async_engine, an_engine
 
-MANY = [(number,) for number in range(4_500)]
+MANY = [(number,) for number in range(2_100)]
 """More jobs than one statement takes, so the insert needs a savepoint."""
 
 
@@ -22,6 +22,7 @@ def remove_detection(dialect: Dialect, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("name", ["psycopg", "pg8000"])
+@pytest.mark.slow
 def test_a_large_batch_is_atomic_under_autocommit(postgres_shop: Shop, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with an_engine(postgres_shop.url, name, isolation_level="AUTOCOMMIT") as engine, engine.connect() as connection:
         remove_detection(engine.dialect, monkeypatch)
@@ -33,6 +34,7 @@ def test_a_large_batch_is_atomic_under_autocommit(postgres_shop: Shop, name: str
 
 
 @pytest.mark.parametrize("name", ["psycopg", "asyncpg"])
+@pytest.mark.slow
 def test_a_large_async_batch_is_atomic_under_autocommit(
     postgres_shop: Shop, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -58,6 +58,7 @@ def test_a_change_commits_and_rolls_back_with_the_transaction(shop, on):
         empty_store(app.store)
 
 
+@pytest.mark.slow
 def test_an_open_transaction_delays_only_the_schedules_that_it_has_locked(request, tmp_path):
     clock = Clock(datetime(2030, 1, 1, tzinfo=UTC))
     with ready_database("postgres", request, tmp_path) as url, Rota(url, clock=clock) as app, psycopg.connect(url) as own:

@@ -149,6 +149,7 @@ def test_tasks_that_begin_inside_take_turns_and_others_are_not_in_it(postgres_sh
     assert sorted(postgres_shop.found()[1]) == [0, 1, 2, 3, 4, 5]
 
 
+@pytest.mark.slow
 def test_what_one_thread_undoes_in_a_block_is_not_what_another_enqueued(postgres_shop: Shop) -> None:
     """Both make a savepoint on the same connection, since they enqueue more than is sent at once."""
     inside, go_on = threading.Event(), threading.Event()
@@ -195,6 +196,7 @@ def scoped(url: str) -> Iterator[tuple[Any, Callable[[], Any]]]:
 
 
 @pytest.mark.parametrize("opened", [djangos_proxy, scoped], ids=["Django's connection", "a scoped_session"])
+@pytest.mark.slow
 def test_what_stands_for_another_connection_in_each_thread_keeps_no_thread_waiting(
     postgres_shop: Shop, opened: Callable[[str], Any]
 ) -> None:
@@ -269,6 +271,7 @@ def test_an_eager_task_function_is_in_no_block() -> None:
     assert seen == ["inner"]
 
 
+@pytest.mark.slow
 def test_a_worker_that_falls_asleep_between_the_enqueue_and_the_commit_finds_the_job(postgres_shop: Shop) -> None:
     """Postgres notifies those alone who slept at the enqueue; the others look again."""
     with psycopg.connect(postgres_shop.url) as connection:
@@ -330,6 +333,7 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
+@pytest.mark.slow
 def test_in_a_forked_child_nobody_has_a_turn() -> None:
     done = warm.run([sys.executable, "-c", FORKED], capture_output=True, text=True, timeout=60, check=True)
     assert done.stdout == "0\n"

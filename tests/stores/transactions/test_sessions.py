@@ -20,6 +20,7 @@ class Order(Base):
 
 
 @pytest.mark.parametrize(("change", "orders"), [("add", [1, 2]), ("update", [2]), ("delete", [])])
+@pytest.mark.slow(unless="delete")
 def test_a_step_whose_change_was_rolled_back_runs_again(postgres_shop: Shop, change: str, orders: list[int]) -> None:
     app = postgres_shop.app
 

@@ -11,7 +11,7 @@ import pytest
 
 from rota import Job, JobNotFound, Snooze, WaitTimeout, current_job
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import Own, Undone
+from stores.transactions.drivers import Own, Undone, on_drivers
 from support.stores import MAIN_DRIVERS
 from support.workers import eventually, working
 
@@ -23,6 +23,7 @@ def ask(shop: Shop, timeout: float | None = None, **options: Any) -> Any:
 
 
 @pytest.mark.slow
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg", "SQLAlchemy Connection, psycopg", "SQLAlchemy Connection, pg8000")
 def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
     job = ask(shop).enqueue()
     shop.app.drain()
@@ -46,6 +47,7 @@ def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Ca
 
 @pytest.mark.slow
 @pytest.mark.parametrize("late", [False, True])
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
 def test_a_signal_passes_the_waits_that_timed_out(shop: Shop, on: Callable[..., None], late: bool) -> None:
     snoozed: list[bool] = []
 
@@ -116,6 +118,7 @@ def test_a_signal_to_a_job_that_is_deleted_before_the_commit_is_deleted_too(post
     assert postgres_shop.app.store.links(job.id, 10) == []
 
 
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
 def test_a_kept_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
     job = ask(shop, timeout=0).enqueue()
     shop.app.drain()
@@ -139,6 +142,7 @@ def test_a_kept_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, o
 
 
 @pytest.mark.slow
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
 def test_messages_and_their_ids_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
     job = shop.app.task(name="two", keep_result=True)(lambda: [current_job().receive_next("turn") for _ in "ab"]).enqueue()
     shop.app.drain()

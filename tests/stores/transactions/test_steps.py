@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from rota import ConfigError, NotSupported, Rota, current_job
-from stores.transactions.drivers import Undone, an_engine
+from stores.transactions.drivers import Undone, an_engine, on_drivers
 from support.stores import MAIN_DRIVERS
 
 pytestmark = MAIN_DRIVERS
@@ -53,6 +53,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
 
 
 @pytest.mark.slow
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
 def test_a_caught_error_and_a_repeated_transaction(shop, on):
     calls = []
 

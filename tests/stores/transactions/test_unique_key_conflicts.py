@@ -39,6 +39,7 @@ def test_an_enqueue_waits_for_the_open_transaction_that_took_its_key(postgres_sh
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
+@pytest.mark.slow
 def test_of_many_transactions_at_once_one_gets_the_key(kind: str, request: pytest.FixtureRequest) -> None:
     shop: Shop = request.getfixturevalue(f"{kind}_shop")
     rounds, threads = 15, 6

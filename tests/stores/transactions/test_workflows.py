@@ -20,13 +20,14 @@ from rota.stores.transactions.enqueue import insert
 from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, ids, join, new, queued, running, state
 from rota.testing.contract.workflow_helpers import after, is_waiting, run_all, settle
 from stores.transactions.conftest import Shop, argument
-from stores.transactions.drivers import Own, Undone
+from stores.transactions.drivers import Own, Undone, on_drivers
 from support.stores import MAIN_DRIVERS
 
 pytestmark = MAIN_DRIVERS
 
 
 @pytest.mark.slow
+@on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg", "SQLAlchemy Connection, psycopg", "SQLAlchemy Connection, pg8000")
 def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callable[..., None]) -> None:
     first = shop.send_receipt.using(priority=0).enqueue(1)
 
