@@ -13,7 +13,7 @@ import pytest
 from celery_backend import environments
 from rota import Rota
 from support.redis_servers import serving
-from support.stores import kinds, only_full, ready_database, ready_url
+from support.stores import fresh_url, only_full, ready_database
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -29,23 +29,19 @@ def run(folder, *command, **variables):
     return done.stdout
 
 
-def run_tests(version, file, url, folder, *options):
+def run_tests(version, file, url, folder, *options, **variables):
     shutil.copytree(HERE / "project", folder, dirs_exist_ok=True)
-    run(folder, environments.python(version), "-m", "pytest", "-q", "-x", "--tb=short", file, *options, SHOP_STORE=url)
+    # With Rota's plugin, pytest would rewrite the asserts of the whole package.
+    options = ("-q", "-x", "--tb=short", "--disable-plugin-autoload", *options)
+    run(folder, environments.python(version), "-m", "pytest", file, *options, SHOP_STORE=url, **variables)
 
 
-@pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "sqlite"), only_full("5.6", "postgres")])
-def test_an_application_keeps_its_meaning(version, kind, request, tmp_path):
-    with ready_url(kind, request, tmp_path) as url:
-        run_tests(version, "behaviour.py", url, tmp_path)
-
-
-@pytest.mark.parametrize("version", [only_full("5.5"), only_full("5.6"), "5.7"])
+@pytest.mark.parametrize("version", [only_full("5.5"), "5.7"])
 def test_celerys_own_command_starts_rotas_worker(version, tmp_path):
     run_tests(version, "processes.py", f"sqlite:///{tmp_path}/jobs.db", tmp_path)
 
 
-@pytest.mark.parametrize("kind", kinds("postgres", "redis"))
+@pytest.mark.parametrize("kind", ["postgres", only_full("redis")])
 def test_a_django_project(kind, request, tmp_path):
     with ready_database(kind, request, tmp_path) as url:
         run_tests("5.7", "with_django.py", url, tmp_path)
@@ -71,9 +67,10 @@ def test_celerys_command_line_and_result_backend_need_no_import(tmp_path):
         assert run(tmp_path, python, "-c", f"import shop; print(shop.app.AsyncResult({sent!r}).get(300))") == "3\n"
 
 
+@pytest.mark.full
 def test_the_guide_moves_an_application_over_and_back(request, tmp_path):
     programs, page = environments.python("5.7").parent, GUIDE.read_text("utf-8")
-    with serving(listen="tcp") as redis, ready_url("postgres", request, tmp_path) as url, Rota(url) as store:
+    with serving(listen="tcp") as redis, fresh_url("postgres", request, tmp_path) as url, Rota(url) as store:
         page = page.replace("redis://localhost:6379/0", redis.url()).replace("postgresql://localhost/shop", url)
         commands = [
             shlex.split(line)

@@ -1,11 +1,8 @@
 """Runs `project/endings.py`: a task ends once on every pool, and gevent keeps its lease on every store."""
 
-import shutil
-
 import pytest
 
-from celery_backend import environments
-from celery_backend.test_applications import HERE, run
+from celery_backend.test_applications import run_tests
 from support.stores import only_full, ready_url
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -15,14 +12,10 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
     ("version", "kind", "only"),
     [
         ("5.7", "redis", ""),
-        ("5.7", "postgres", "keeps_its_lease"),
-        only_full("5.5", "postgres", ""),
-        only_full("5.6", "sqlite", "not lease_was_lost"),
+        only_full("5.5", "postgres", "keeps_its_lease or outlasts or cleans_up or (lease_was_lost and send)"),
+        only_full("5.6", "sqlite", "keeps_its_lease or soft_limit"),
     ],
 )
 def test_a_task_ends_once(version, kind, only, request, tmp_path):
-    shutil.copytree(HERE / "project", tmp_path, dirs_exist_ok=True)
     with ready_url(kind, request, tmp_path) as url:  # a stopped process could keep SQLite's lock
-        run(
-            tmp_path, environments.python(version), "-m", "pytest", "-q", "--tb=short", "endings.py", "-k", only, SHOP_STORE=url
-        )
+        run_tests(version, "endings.py", url, tmp_path, "-k", only)

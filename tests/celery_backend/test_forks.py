@@ -9,7 +9,7 @@ import pytest
 from celery_backend import environments
 from celery_backend.test_applications import ENVIRONMENT, run
 from cli.test_worker_fork import NATIVE_THREAD
-from support.stores import kinds, ready_url
+from support.stores import only_full, ready_url
 from support.telemetry import BUFFERS, collecting, missing
 from support.workers import eventually
 
@@ -75,7 +75,7 @@ def working(folder, source, *flags, url=None, **variables):
             worker.kill()
 
 
-@pytest.mark.parametrize("kind", kinds("sqlite", "postgres", "redis"))
+@pytest.mark.parametrize("kind", ["sqlite", only_full("postgres"), only_full("redis")])
 def test_the_store_may_be_used_before_the_fork(kind, request, tmp_path):
     with ready_url(kind, request, tmp_path) as url, working(tmp_path, APP + USES_THE_STORE, "--purge", url=url) as value_of:
         assert value_of("is_forked.delay().get(60), len(app.control.ping())") == "True 1"

@@ -1,18 +1,26 @@
-"""A Celery application on Redis. `test_applications.py` runs it on older versions and the other stores."""
+"""A Celery application on each version of Celery and each store."""
 
 import pytest
 
 from celery_backend.test_applications import run_tests
-from support.stores import ready_url
+from support.stores import only_full, ready_url
 
+STORES = {"5.5": "sqlite", "5.6": "postgres", "5.7": "redis"}
 COMMANDS = "follow_a_move or test_commands or workers_flags or no_process_can_import or other_pools"
 """The tests that start processes of their own."""
 
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    "selected", [f"not ({COMMANDS})", pytest.param(COMMANDS, marks=pytest.mark.slow)], ids=["one worker", "commands"]
+    ("version", "selected"),
+    [
+        ("5.7", f"not ({COMMANDS})"),
+        pytest.param("5.7", COMMANDS, marks=pytest.mark.slow),
+        only_full("5.6", f"not ({COMMANDS})"),
+        only_full("5.5", ""),
+    ],
+    ids=["one worker", "commands", "5.6", "5.5"],
 )
-def test_an_application_keeps_its_meaning(selected, request, tmp_path):
-    with ready_url("redis", request, tmp_path) as url:
-        run_tests("5.7", "behaviour.py", url, tmp_path, "-k", selected)
+def test_an_application_keeps_its_meaning(version, selected, request, tmp_path):
+    with ready_url(STORES[version], request, tmp_path) as url:
+        run_tests(version, "behaviour.py", url, tmp_path, "-k", selected)

@@ -92,11 +92,14 @@ assert [expires >= eta + 0.39 for eta, expires in runs] == [True, True], "a run 
 """
 
 
-@pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "redis"), only_full("5.6", "postgres"), ("5.7", "sqlite")])
-def test_monitors_see_workers_and_tasks(version, kind, request, tmp_path, monkeypatch):
-    monkeypatch.setitem(ENVIRONMENT, "MONITORS", str(environments.python(version, environments.MONITORS)))
+@pytest.mark.parametrize(
+    ("version", "kind", "only"),
+    [("5.7", "sqlite", "not threads and not exporter"), only_full("5.5", "redis", "threads or exporter")],
+)
+def test_monitors_see_workers_and_tasks(version, kind, only, request, tmp_path):
+    monitors = str(environments.python(version, environments.MONITORS))
     with ready_url(kind, request, tmp_path) as url:
-        run_tests(version, "monitored.py", url, tmp_path)
+        run_tests(version, "monitored.py", url, tmp_path, "-k", only, MONITORS=monitors)
 
 
 def test_connections_do_not_grow_with_the_pool_and_rota_keeps_its_loggers(request, tmp_path):

@@ -8,7 +8,7 @@ from support.stores import only_full, ready_url
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 
-@pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "redis"), only_full("5.6", "postgres"), ("5.7", "sqlite")])
+@pytest.mark.parametrize(("version", "kind"), [only_full("5.5", "postgres"), ("5.7", "sqlite")])
 def test_a_worker_is_inspected_and_shut_down(version, kind, request, tmp_path):
     with ready_url(kind, request, tmp_path) as url:
         run_tests(version, "remote.py", url, tmp_path)

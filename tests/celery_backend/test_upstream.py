@@ -3,9 +3,9 @@
 import pytest
 
 from celery_backend import suite
-from support.stores import only_full, ready_url
+from support.stores import ready_url
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(3600)]
 
 SIGNALS = (
     "test_replaced_task_nesting_level_ or test_replaced_task_nesting_chain "
@@ -19,10 +19,9 @@ TASKS = (
 )
 
 
-@pytest.mark.parametrize(("selected", "least"), [only_full(TASKS, 50), (SIGNALS, 5)], ids=["tasks", "signals"])
-def test_celerys_integration_tests_pass(selected, least, request, tmp_path):
-    tests = suite.collect(["t/integration/test_tasks.py", "t/integration/test_canvas.py", "-k", selected])
+def test_celerys_integration_tests_pass(request, tmp_path):
+    tests = suite.collect(["t/integration/test_tasks.py", "t/integration/test_canvas.py", "-k", f"({TASKS}) or {SIGNALS}"])
     with ready_url("postgres", request, tmp_path) as url:
         outcomes = list(suite.run((f"rota+{url}", "{valkey}"), tests, log := tmp_path / "log").values())
     assert "failed" not in outcomes, log.read_text()
-    assert outcomes.count("passed") > least
+    assert outcomes.count("passed") > 55

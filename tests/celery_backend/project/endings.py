@@ -13,6 +13,7 @@ import till
 from celery import chord
 from mill import events, note
 from processes import eventually, get
+from till import LIMIT
 
 from rota import Rota
 from rota.admin.celery_jobs import notices
@@ -46,8 +47,8 @@ def follow_ups(worker):
 def test_a_thread_that_outlasts_its_time_limit_stores_and_sends_nothing():
     with working("threads") as worker:
         names = ("return", "raise", "send", "update", "retry", "replace")
-        results = {name: send(worker, till.plain, name, name, time_limit=1) for name in names}
-        results["own"] = send(worker, till.own_call, "own", time_limit=1)
+        results = {name: send(worker, till.plain, name, name, time_limit=LIMIT) for name in names}
+        results["own"] = send(worker, till.own_call, "own", time_limit=LIMIT)
         for name in results:
             eventually(lambda name=name: f"refund {name}" in events())
             note(f"go {name}")
@@ -59,15 +60,15 @@ def test_a_thread_that_outlasts_its_time_limit_stores_and_sends_nothing():
 @pytest.mark.parametrize("pool", ["prefork", "threads"])
 def test_a_task_that_returns_before_its_limits_wins(pool):
     with working(pool) as worker:
-        result = send(worker, till.just_in_time, "a", time_limit=2.5, soft_time_limit=2)
+        result = send(worker, till.just_in_time, "a", time_limit=LIMIT + 0.5, soft_time_limit=LIMIT)
         eventually(lambda: "after a" in events() or "refund a" in events())
         assert (follow_ups(worker), result.state, "handled" in events()) == (["ship a"], "SUCCESS", True)
 
 
 def test_a_soft_limit_covers_before_start_and_ends_at_replace():
     with working("prefork") as worker:
-        stuck = send(worker, till.slow_start, "stuck", soft_time_limit=0.2)
-        replaced = send(worker, till.slow_replacement, "replaced", soft_time_limit=2)
+        stuck = send(worker, till.slow_start, "stuck", soft_time_limit=LIMIT)
+        replaced = send(worker, till.slow_replacement, "replaced", soft_time_limit=LIMIT)
         eventually(lambda: {"after stuck", "after replaced"} <= set(events()))
         assert follow_ups(worker) == ["refund stuck", "ship replaced"]
         assert (type(stuck.result).__name__, replaced.state) == ("SoftTimeLimitExceeded", "SUCCESS")
@@ -80,7 +81,7 @@ def test_limits_revoke_and_a_cold_shutdown_stop_a_task(pool):
             assert get(till.where.apply_async(["w"], queue=worker.queue)) == [True, "open"]
         else:
             assert get(till.fork.apply_async(["f"], queue=worker.queue)) == -signal.SIGTERM
-        limited = send(worker, till.plain, "limited", time_limit=1, soft_time_limit=0.2)  # the soft one has no effect
+        limited = send(worker, till.plain, "limited", time_limit=LIMIT, soft_time_limit=0.2)  # the soft one has no effect
         revoked = send(worker, till.plain, "revoked")
         eventually(lambda: "started revoked" in events())
         revoked.revoke(terminate=True)
@@ -97,7 +98,7 @@ def test_a_pool_process_cleans_up_before_it_is_killed():
     with working("prefork") as worker:
         assert f"serves {[worker.queue]}" in events()
         assert get(till.fork.apply_async(["f"], queue=worker.queue)) == -signal.SIGTERM
-        results = [send(worker, till.locking, name, name == "swallows", time_limit=0.5) for name in ("limited", "swallows")]
+        results = [send(worker, till.locking, name, name == "swallows", time_limit=LIMIT) for name in ("limited", "swallows")]
         eventually(lambda: events().count("on_failure") == 2)
         assert {"unlocked limited", "after limited", "process exits", "unlocked swallows"} <= set(events())
         assert {type(each.result).__name__ for each in results} == {"TimeLimitExceeded"}
@@ -144,7 +145,7 @@ def test_every_ending_outlasts_an_outage_of_the_backend_and_leaves_no_arguments(
 
 @pytest.mark.parametrize(("pool", "then"), [("prefork", "return"), ("prefork", "send"), ("threads", "return")])
 def test_a_task_whose_lease_was_lost_stores_and_sends_nothing(pool, then):
-    with working(pool, LEASE="3") as stalled:
+    with working(pool, LEASE="5") as stalled:
         result = send(stalled, till.plain, "a", then)
         eventually(lambda: "started a" in events())
         with working("threads", stalled.queue):

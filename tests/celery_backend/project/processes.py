@@ -19,11 +19,11 @@ def eventually(check):
     deadline = time.monotonic() + 60
     while not check():
         assert time.monotonic() < deadline, [each for each in events() if each not in ("timer", "heartbeat")]
-        time.sleep(0.02)
+        time.sleep(0.1)
 
 
 def get(result):
-    return result.get(timeout=60, interval=0.03)
+    return result.get(timeout=60, interval=0.1)
 
 
 @contextmanager

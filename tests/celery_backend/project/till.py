@@ -16,6 +16,9 @@ from mill import URL, app, events, note
 from rota import Rota
 from rota.celery import pool, results, worker
 
+LIMIT = 4
+"""Seconds for a time limit that must not expire before the task has begun, even if the machine pauses."""
+
 pool._STOP_GRACE = 4  # for a busy machine
 forgetful = Rota(URL.removeprefix("rota+"), keep_succeeded=0, keep_failed=0, keep_cancelled=0)
 if "FORGET" in os.environ:
@@ -40,7 +43,7 @@ if "UNRELIABLE" in os.environ:
 
 def wait_for(event, sleep=None):
     while event not in events():
-        (sleep or time.sleep)(0.02)
+        (sleep or time.sleep)(0.1)
 
 
 @signals.worker_process_init.connect
@@ -101,7 +104,7 @@ own_call = app.task(charge, bind=True, name="own_call", base=OwnCall)
 
 class SlowHandler(Task):
     def on_success(self, *_):
-        time.sleep(3)
+        time.sleep(LIMIT + 1)
         note("handled")
 
 
@@ -125,7 +128,7 @@ class SlowReplacement(Task):
         try:
             return super().on_replace(sig)
         finally:
-            time.sleep(2.5)
+            time.sleep(LIMIT + 0.5)
 
 
 @app.task(base=SlowReplacement, bind=True)

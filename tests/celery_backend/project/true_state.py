@@ -34,7 +34,7 @@ def eventually(check):
     deadline = time.monotonic() + 60
     while not (found := check()):
         assert time.monotonic() < deadline
-        time.sleep(0.03)
+        time.sleep(0.1)
     return found
 
 
