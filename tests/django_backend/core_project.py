@@ -16,6 +16,7 @@ from typing import Any
 from psycopg.conninfo import conninfo_to_dict
 
 from rota.stores.postgres.url import read_url
+from support import warm
 
 SITE = Path(__file__).with_name("core_site")
 
@@ -72,7 +73,7 @@ class Project:
         assert status == 0
 
     def _run(self, args: list[Any], status: int) -> str:
-        done = subprocess.run([sys.executable, *args], capture_output=True, text=True, env=self._env(), cwd=self.folder)
+        done = warm.run([sys.executable, *args], capture_output=True, text=True, env=self._env(), cwd=self.folder)
         assert done.returncode == status, done.stderr[-1000:]
         return done.stdout + done.stderr
 

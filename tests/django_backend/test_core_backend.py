@@ -52,6 +52,7 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
     assert "Rota's tables" not in output
 
 
+@pytest.mark.slow
 def test_common_mistakes_are_named(tmp_path: Path) -> None:
     Project(tmp_path, sqlite(tmp_path)).scenario("named_mistakes")
 
@@ -66,6 +67,7 @@ def test_the_result_of_a_job_whose_process_died(tmp_path: Path) -> None:
     Project(tmp_path, sqlite(tmp_path)).scenario("lost_worker")
 
 
+@pytest.mark.slow
 def test_an_enqueue_in_a_transaction_before_migrate_names_the_command(tmp_path: Path) -> None:
     code = "from django.db.transaction import atomic; from shop.tasks import echo; atomic(echo.enqueue)()"
     assert "run `manage.py migrate` first" in Project(tmp_path, sqlite(tmp_path)).manage("shell", "-c", code, status=1)
@@ -88,7 +90,7 @@ def test_worker_takes_the_slots_of_its_own_queues_from_the_settings(tmp_path: Pa
 
 
 @pytest.mark.slow
-@pytest.mark.full(unless="postgres")
+@ON_POSTGRES
 def test_worker_runs_every_kind_of_task(shared_url: str, tmp_path: Path) -> None:
     options = {
         "imports": ["shop.unlisted"],

@@ -12,7 +12,7 @@ EXAMPLE = Path(__file__).parents[2] / "examples" / "django"
 CLIENT = "from django.test import Client; client = Client(SERVER_NAME='localhost'); "
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_worker_confirms_an_order_and_the_example_passes_its_test(tmp_path):
     project = shutil.copytree(EXAMPLE, tmp_path / "site", ignore=shutil.ignore_patterns("*.db*"))
     env = {name: value for name, value in os.environ.items() if name != "DJANGO_SETTINGS_MODULE"}

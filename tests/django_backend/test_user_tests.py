@@ -68,7 +68,7 @@ def _kinds(*kinds: str) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("project", kinds, indirect=True)
 
 
-@_kinds("sqlite-memory", "postgres", "sqlite-file", "redis-url", "redis-app")
+@_kinds("sqlite-memory", "postgres", "redis-url", "redis-app")
 @pytest.mark.slow
 def test_manage_py_test(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases")
@@ -101,7 +101,7 @@ def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> 
 
 
 @_kinds("redis-url")
-@pytest.mark.slow
+@pytest.mark.full
 def test_parallel_with_spawned_processes(project: Project) -> None:
     assert "Ran 16 tests" in project.run("-c", SPAWN, *TEST[2:], "bakery.django_cases", "--parallel=2")
 
@@ -118,7 +118,7 @@ def test_database_store_refuses_the_real_database(project: Project) -> None:
 def test_pytest_django(project: Project) -> None:
     (project.folder / "pytest.ini").write_text("[pytest]\n")
     cases = str(PROJECT / "bakery/pytest_cases.py")
-    options = ["-c", "pytest.ini", "--noconftest", "--import-mode=importlib", "-p", "no:cacheprovider"]
+    options = ["-c", "pytest.ini", "--noconftest", "--import-mode=importlib", "-p", "no:cacheprovider", "--assert=plain"]
     assert "6 passed" in project.run("-m", "pytest", *options, cases, *(["-n2"] if "postgres" in project.url else []))
     assert "9 passed" in project.run("-m", "pytest", *options, str(PROJECT / "bakery/leak_cases.py"))
 

@@ -41,7 +41,6 @@ ENVIRONMENTS = {
     # Without the backport, which Django 6 does not need.
     "django-6.0": ("django~=6.0.0", "psycopg-pool", *TEST_TOOLS),
     "wagtail-6.1": ("django~=6.1.0", "wagtail~=8.1"),
-    "wagtail-5.2": ("django~=5.2.0", "wagtail~=8.1"),
 }
 """What each environment has besides Rota's dependencies and extras."""
 

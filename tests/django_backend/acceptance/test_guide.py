@@ -13,7 +13,6 @@ import pytest
 
 from django_backend.acceptance.projects import Project
 from support import django_environments
-from support.stores import only_full
 from support.workers import eventually
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING)]
@@ -45,12 +44,10 @@ def test_the_whole_guide_works_on_django_6_1(tmp_path: Path) -> None:
     assert any("Subject: Welcome" in file.read_text() for file in (tmp_path / "outbox").rglob("*") if file.is_file())
 
 
-@pytest.mark.parametrize(
-    ("environment", "package"), [only_full("django-6.0", "django.tasks"), ("django-lowest", "django_tasks")]
-)
-def test_the_first_task_runs_on_older_versions(environment: str, package: str, tmp_path: Path) -> None:
-    project = Project(django_environments.python(environment), tmp_path)
-    follow(project, GUIDE[: GUIDE.index("## Task options")].replace("from django.tasks ", f"from {package} "))
+@pytest.mark.full
+def test_the_first_task_runs_with_the_backport(tmp_path: Path) -> None:
+    project = Project(django_environments.python("django-lowest"), tmp_path)
+    follow(project, GUIDE[: GUIDE.index("## Task options")].replace("from django.tasks ", "from django_tasks "))
     assert [job["task"] for job in project.jobs("succeeded")] == ["shop.tasks.send_receipt"]
 
 

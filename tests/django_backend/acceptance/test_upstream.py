@@ -28,6 +28,7 @@ NOT_APPLICABLE = {
 
 
 @pytest.mark.parametrize("store", kinds("postgres", "sqlite", "redis"))
+@pytest.mark.full
 def test_djangos_own_tests_pass(store: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     project = Project(django_environments.python("django-6.1"), tmp_path)
     runner, tests = Path(__file__).with_name("upstream_runner.py"), django_environments.upstream_tests("django-6.1")

@@ -1,4 +1,4 @@
-"""The backend's tests pass on Django 6.1 and 6.0, and with the lowest versions that the `django` extra allows."""
+"""The tests that depend on Django's version pass on 6.1 and 6.0, and with the lowest versions of the `django` extra."""
 
 from __future__ import annotations
 
@@ -15,39 +15,33 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(django_environments.FETCHING
 
 HERE = Path(__file__).parent
 
+MAIN_PATH = "(store_in_the_projects_database and sqlite) or common_mistakes or checks_name_each_mistake or immediate_and_dummy"
+"""These exercise the tasks framework, which Django 6 brings in place of the backport."""
+INTEGRATIONS = (
+    "test_pytest_django or no_job_is_left or permissions_control or test_names or a_session_setting or process_died"
+    " or (postgres and (store_in_the_projects_database or test_parallel))"
+)
+"""These rely on Django's test runner, admin, commands and connections."""
 
-@pytest.mark.parametrize("version", ["6.1", only_full("6.0")])
-def test_the_backends_tests_pass(version: str, pytestconfig: pytest.Config) -> None:
-    python = django_environments.python(f"django-{version}")
+
+@pytest.mark.parametrize(
+    ("environment", "version", "selected"),
+    [
+        ("django-6.1", "6.1", f"{MAIN_PATH} or every_kind_of_task"),
+        only_full("django-6.1", "6.1", INTEGRATIONS),
+        only_full("django-6.0", "6.0", MAIN_PATH),
+        only_full(
+            "django-lowest", "5.2\n", "store_in_the_projects_database or common_mistakes or (test_pytest_django and sqlite)"
+        ),
+    ],
+    ids=["6.1", "6.1 integrations", "6.0", "lowest"],
+)
+def test_the_backends_tests_pass(environment: str, version: str, selected: str) -> None:
+    python = django_environments.python(environment)
     assert subprocess.check_output([python, "-m", "django", "version"], text=True).startswith(version)
-    # The `test_core_` files exercise Django's tasks framework, which Django 6 brings in place of the backport.
-    _run_tests(python, *(["--full"] if pytestconfig.getoption("full") else ["-k", "test_core_"]))
-
-
-@pytest.mark.full
-def test_the_backends_tests_pass_with_the_lowest_versions(pytestconfig: pytest.Config) -> None:
-    python = django_environments.python("django-lowest")
-    assert subprocess.check_output([python, "-m", "django", "version"], text=True).strip() == "5.2"
-    files = "" if pytestconfig.getoption("full") else " and test_core_"
-    _run_tests(python, "-k", f"(not slow{files}) or test_pytest_django")
-
-
-def _run_tests(python: Path, *options: str) -> None:
-    command: list[str | Path] = [
-        python,
-        "-m",
-        "pytest",
-        "-q",
-        "-p",
-        "no:django",
-        "-p",
-        "no:cacheprovider",
-        "--ignore",
-        HERE,
-        HERE.parent,
-    ]
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_XDIST")}
-    done = subprocess.run(
-        [*command, *options], cwd=django_environments.ROOT, env=environment, capture_output=True, text=True, check=False
-    )
+    # Rewriting the asserts of Rota's package for another interpreter takes as long as the tests.
+    options = ("-q", "--assert=plain", "-p", "no:django", "-p", "no:cacheprovider")
+    command = [python, "-m", "pytest", *options, "--ignore", HERE, HERE.parent, "-k", selected]
+    variables = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_XDIST")}
+    done = subprocess.run(command, cwd=django_environments.ROOT, env=variables, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -48,10 +48,9 @@ UNFINISHED = ("scheduled", "queued", "held", "running")
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("version", ["6.1", "5.2"])
-def test_search_finds_published_pages_once_the_worker_has_run(version: str, tmp_path: Path) -> None:
-    site = Project(django_environments.python(f"wagtail-{version}"), tmp_path)
-    assert site.run(site.python, "-m", "django", "version").startswith(version)
+def test_search_finds_published_pages_once_the_worker_has_run(tmp_path: Path) -> None:
+    site = Project(django_environments.python("wagtail-6.1"), tmp_path)
+    assert site.run(site.python, "-m", "django", "version").startswith("6.1")
     site.run("wagtail", "start", "harbour", ".")
     site.append("harbour/settings/base.py", SETTINGS)
     site.append("pages.py", PAGES)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+
+from support import warm
 
 PROJECT = Path(__file__).parent
 WITH_ADMIN = {
@@ -60,7 +61,7 @@ def python(folder: Path, *arguments: str, url: str = "", **settings: Any) -> str
         "BAKERY_SETTINGS": json.dumps(settings),
         "BAKERY_URL": url,
     }
-    done = subprocess.run(
+    done = warm.run(
         [sys.executable, *arguments], cwd=folder, env=environment, input="", capture_output=True, text=True, timeout=110
     )
     assert done.returncode == 0, done.stdout + done.stderr
