@@ -87,6 +87,7 @@ def test_a_role_with_the_documented_rights_can_work_and_cannot_make_tables(postg
 
 @pytest.mark.timeout(FETCHING)
 @pytest.mark.parametrize("version", ["valkey-9.1", "redis-8.8", "redis-6.2"])
+@pytest.mark.full(unless="valkey")
 def test_users_with_either_of_the_documented_rights_can_work_in_redis(version: str) -> None:
     groups, single = _redis_rights()
     head = groups.partition("-@all")[0]

@@ -6,6 +6,7 @@ import inspect
 import re
 import shlex
 from collections.abc import Callable, Iterator
+from functools import cache
 from pathlib import Path
 
 import click
@@ -32,16 +33,15 @@ GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name != "CH
 def options(*functions: Callable[..., object]) -> list[str]:
     """The public named options of these functions."""
     return [
-        f"{function.__qualname__} {parameter.name}"
+        parameter.name
         for function in functions
         for parameter in inspect.signature(function).parameters.values()
         if parameter.kind is parameter.KEYWORD_ONLY and not parameter.name.startswith("_")
     ]
 
 
-@pytest.mark.parametrize(
-    "option",
-    options(
+def test_every_option_is_in_a_guide() -> None:
+    names = options(
         Rota,
         Rota.task,
         Rota.jobs,
@@ -57,16 +57,12 @@ def options(*functions: Callable[..., object]) -> list[str]:
         Rota.run_one,
         Mailer,
         compose,
-    ),
-)
-def test_every_option_is_in_a_guide(option: str) -> None:
-    name = option.split()[-1]
-    assert re.search(rf"`{name}`|\b{name}=", GUIDES)
+    )
+    assert [name for name in names if f"`{name}`" not in GUIDES and not re.search(rf"\b{name}=", GUIDES)] == []
 
 
-@pytest.mark.parametrize("word", [*EventKind, *State, *Transition, *ProblemKind])
-def test_every_event_state_move_and_problem_is_in_a_guide(word: str) -> None:
-    assert f"`{word}`" in GUIDES
+def test_every_event_state_move_and_problem_is_in_a_guide() -> None:
+    assert [word for word in (*EventKind, *State, *Transition, *ProblemKind) if f"`{word}`" not in GUIDES] == []
 
 
 def command_lines() -> Iterator[tuple[str, str]]:
@@ -81,8 +77,13 @@ def command_lines() -> Iterator[tuple[str, str]]:
                 yield str(page.relative_to(ROOT)), re.split(r" [|&#>]| && ", found[1])[0].rstrip("& ").strip()
 
 
-@pytest.mark.parametrize(("page", "line"), sorted(set(command_lines())))
-def test_every_command_in_the_documentation_exists(page: str, line: str) -> None:
+def test_every_command_in_the_documentation_exists() -> None:
+    lines = sorted(set(command_lines()))
+    assert lines
+    assert [f"{page} calls {line!r}, and {mistake}" for page, line in lines for mistake in mistakes(line)] == []
+
+
+def mistakes(line: str) -> Iterator[str]:
     words = shlex.split(line)[1:]
     command: click.Command = command_line
     shared = click.Context(command_line)
@@ -94,11 +95,13 @@ def test_every_command_in_the_documentation_exists(page: str, line: str) -> None
             found = command.get_command(shared, word)
             if found is None and command is not command_line:
                 continue  # an argument of a command that has others below it
-            assert found is not None, f"{page} calls {line!r}, and there is no command {word}"
+            if found is None:
+                yield f"there is no command {word}"
+                return
             command = found
             known |= {name for option in command.params for name in option.opts} | {"--help", "-h"}
-        elif word.startswith("-"):
-            assert word.split("=")[0] in known, f"{page} calls {line!r}, and {command.name} has no option {word}"
+        elif word.startswith("-") and word.split("=")[0] not in known:
+            yield f"{command.name} has no option {word}"
 
 
 def links() -> Iterator[tuple[str, str]]:
@@ -109,15 +112,19 @@ def links() -> Iterator[tuple[str, str]]:
                 yield str(page.relative_to(ROOT)), target
 
 
-@pytest.mark.parametrize(("page", "target"), sorted(set(links())))
-def test_every_link_leads_somewhere(page: str, target: str) -> None:
+def test_every_link_leads_somewhere() -> None:
+    found = sorted(set(links()))
+    assert found
+    assert [link for link in found if not leads_somewhere(*link)] == []
+
+
+def leads_somewhere(page: str, target: str) -> bool:
     path, _, anchor = target.partition("#")
     place = (ROOT / page).parent / path if path else ROOT / page
-    assert place.exists()
-    if anchor:
-        assert anchor in anchors(place)
+    return place.exists() and (not anchor or anchor in anchors(place.resolve()))
 
 
+@cache
 def anchors(page: Path) -> set[str]:
     """The anchors of a page's headings, as GitHub makes them, with those of the files that it includes."""
     text = re.sub(r"```.*?```", "", page.read_text("utf-8"), flags=re.DOTALL)

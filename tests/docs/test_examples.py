@@ -7,6 +7,7 @@ import importlib
 import logging
 import pkgutil
 from collections.abc import Iterator
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -81,6 +82,11 @@ def _run_examples(page: Path) -> None:
             each.stop() if isinstance(each, Worker) else each.close()
 
 
-@pytest.mark.parametrize("module", MODULES)
+def test_every_module_can_be_imported() -> None:
+    for module in MODULES:
+        importlib.import_module(module)
+
+
+@pytest.mark.parametrize("module", [name for name in MODULES if b">>>" in Path(find_spec(name).origin).read_bytes()])
 def test_the_examples_of_a_modules_docstrings_run(module: str) -> None:
     assert doctest.testmod(importlib.import_module(module)).failed == 0

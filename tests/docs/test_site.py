@@ -15,7 +15,7 @@ from rota import Rota
 from rota.stores import Store
 from rota.worker import Worker
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # the first to run builds the site
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]  # the first to run builds the site
 
 ROOT = Path(__file__).parents[2]
 INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen"}

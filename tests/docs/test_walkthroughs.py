@@ -22,6 +22,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     (python / "sitecustomize.py").write_text("import sys\nsys.stdout.reconfigure(line_buffering=True)\n")
     environment |= {"PYTHONPATH": str(python), "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
     environment["PIP_COMPILE"] = "0"  # most installed modules are never imported
+    environment["PYTEST_ADDOPTS"] = "--assert=plain"  # or pytest rewrites all of Rota, as the package of a plugin
     # Of the tests' own environment only Python is on the path, so that a missing installation shows.
     (python / "python3").symlink_to(Path(sys.executable).resolve())
     others = [folder for folder in os.get_exec_path() if Path(folder) != Path(sys.prefix, "bin")]
@@ -32,13 +33,13 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("page", WALKTHROUGHS, ids=lambda page: page.stem)
+@pytest.mark.full(unless="index|quickstart|tutorial")
 def test_a_page_works_from_an_empty_folder(page: Path, installed: dict[str, str], tmp_path: Path) -> None:
     with reading(tmp_path, installed) as reader:
         reader.follow(page)
         assert reader.lines_read
 
 
-@pytest.mark.parametrize("page", sorted((DOCS / "how-to").glob("*.md")), ids=lambda page: page.stem)
-def test_a_how_to_runs_beside_a_real_worker(page: Path) -> None:
-    assert page in WALKTHROUGHS
-    assert "memory://" not in page.read_text("utf-8")
+def test_every_how_to_runs_beside_a_real_worker() -> None:
+    pages = sorted((DOCS / "how-to").glob("*.md"))
+    assert [page.name for page in pages if page not in WALKTHROUGHS or "memory://" in page.read_text("utf-8")] == []
