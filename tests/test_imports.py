@@ -25,6 +25,7 @@ def test_enqueueing_into_a_sqlite_store_does_not_import(module: str) -> None:
     assert module not in _imported_by("import rota; app = rota.Rota('memory://'); app.task(name='t')(lambda: None).enqueue()")
 
 
+@pytest.mark.slow
 def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
     declare = "import rota; app = rota.Rota('memory://'); task = app.task(name='t')(lambda: None)"
     declared, enqueued = _imported_by(declare), _imported_by(f"{declare}; task.enqueue().refresh(); app.close()")
@@ -39,12 +40,14 @@ def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them() -> N
     assert {"rota.admin", "rota.app.step_scope", "rota.execution.eager", "cronsim"} <= loaded
 
 
+@pytest.mark.slow
 def test_lazy_modules_resolve_in_annotations_and_as_attributes() -> None:
     hints = "import rota, typing; assert typing.get_type_hints(rota.Rota.stats)['return'].__name__ == 'Stats'"
     assert "rota.admin" in _imported_by(hints)
     assert "rota.admin" in _imported_by("import rota; rota.rules.health.Trouble, rota.admin.where")
 
 
+@pytest.mark.slow
 def test_no_modules_import_each_other() -> None:
     """Imports in functions and for type checkers count too. A `CycleError` lists the modules."""
     source = Path(__file__).parents[1] / "src"

@@ -128,6 +128,11 @@ def test_jobs_run_and_commands_work(project: Project) -> None:
         assert "mail" in project.rota("top", "--once")
         project.rota("check")
     assert "out of stock" in project.rota("jobs", "show", failed)
+    if project.url.startswith("sqlite"):  # the rest exercises Click and Rich, and needs no other driver
+        _manage(project, failed)
+
+
+def _manage(project: Project, failed: str) -> None:
     project.rota("jobs", "retry", failed)
     assert project.jobs("broken", "queued") == [failed]
     project.rota("send", "shop.greet", "Bo", "--delay", "1h")

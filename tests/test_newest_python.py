@@ -11,7 +11,7 @@ import pytest
 from support import conda_forge
 from support.django_environments import ROOT, TEST_TOOLS, UV
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
 LIBRARIES = (
     "hypothesis",
@@ -32,19 +32,17 @@ LIBRARIES = (
 )
 """What these tests import besides Rota's extras."""
 NEAR_THE_INTERPRETER = ("declaration", "decorators", "replay_order", "step_replays")
-"""The tests of tasks that run without `--full`: they depend on how Python treats annotations and orders coroutines."""
+"""The tests of tasks that depend on how Python treats annotations and orders coroutines."""
 
 
-def test_tasks_and_the_codec_work(tmp_path: Path, pytestconfig: pytest.Config) -> None:
+def test_tasks_and_the_codec_work(tmp_path: Path) -> None:
     base = conda_forge.installed(ROOT / ".python" / "newest", "python >=3.14", "check the network") / "bin" / "python"
     python = tmp_path / "venv" / "bin" / "python"
     subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)
     install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django,metrics,http]")
     subprocess.run([*install, *TEST_TOOLS, *LIBRARIES], check=True)
-    tasks = (
-        ["tests/tasks"] if pytestconfig.getoption("full") else [f"tests/tasks/test_{name}.py" for name in NEAR_THE_INTERPRETER]
-    )
+    tasks = [f"tests/tasks/test_{name}.py" for name in NEAR_THE_INTERPRETER]
     selection = ("tests/codec", *tasks, "-m", "not slow", "-k", "not postgres and not redis")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    command = [python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "no:django", *selection]
+    command = [python, "-m", "pytest", "-q", "--assert=plain", "-p", "no:cacheprovider", "-p", "no:django", *selection]
     subprocess.run(command, cwd=ROOT, env=environment, check=True)

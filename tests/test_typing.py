@@ -18,7 +18,7 @@ WRONG = {number for number, line in enumerate((HERE / "wrong.py").read_text().sp
 
 def mypy() -> set[tuple[str, int]]:
     """The file and the line of all that mypy finds wrong."""
-    command = [sys.executable, "-m", "mypy", "--strict", "--no-error-summary", "--no-incremental", *FILES]
+    command = [sys.executable, "-m", "mypy", "--strict", "--no-error-summary", *FILES]
     said = subprocess.run(command, cwd=HERE.parent.parent, capture_output=True, text=True, check=False)
     assert not said.stderr, said.stderr
     return {(name, int(line)) for name, line in re.findall(r"typed/(\w+\.py):(\d+): error:", said.stdout)}

@@ -6,6 +6,7 @@ import json
 import re
 from functools import partial
 from pathlib import Path
+from shutil import copyfile
 from typing import Any
 
 import pytest
@@ -79,7 +80,9 @@ class Service:
 
 
 @pytest.fixture
-def service(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Service:
+def service(tmp_path: Path, sqlite_tables: Path, monkeypatch: pytest.MonkeyPatch) -> Service:
+    for name in ("jobs.db", "other.db"):
+        copyfile(sqlite_tables, tmp_path / name)
     service = Service(tmp_path / "state")
     monkeypatch.setattr(requests.Session, "send", staticmethod(service.reply))
     monkeypatch.setattr("apprise.URLBase.throttle", lambda *args, **options: None)
@@ -106,7 +109,7 @@ def test_a_pager_that_fails_gets_each_remaining_event_once(service: Service, url
 
 
 def test_an_incident_belongs_to_its_store_even_without_the_state(service: Service, tmp_path: Path) -> None:
-    for store in ("a.db", "a.db", "b.db"):
+    for store in ("jobs.db", "jobs.db", "other.db"):
         service.round(PAGERDUTY, "pay", store=store)
         (tmp_path / "state").unlink()
     first, second, other = service.keys()

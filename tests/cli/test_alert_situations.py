@@ -594,6 +594,30 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "a queue is paused": (queue_is_paused, []),
 }
 """Each situation, and the messages that it causes, each with the minutes since its `mark`."""
+SLOW = {
+    "... until they are deleted",
+    "... until the backlog is gone",
+    "... or are never kept",
+    "a second schedule is overdue",
+    "a burst ends soon after its limit",
+    "... and successes are not kept",
+    "a provider goes down after healthy traffic",
+    "... and no job is kept",
+    "... and are not kept",
+    "... of few jobs",
+    "all payouts fail, until one succeeds",
+    "... until they are retried",
+    "two nightly runs fail, while other jobs of the task succeed",
+    "a scheduled run hangs with its key",
+    "mail waits behind hours of work that shrinks",
+    "most jobs fail, and no more come until one succeeds",
+    "... or await a retry",
+    "... until the failed ones are deleted",
+    "a task that the history cannot name fails now and then",
+    "a backlog grows within its queue's limit",
+    "a nightly backup fails for five days",
+}
+"""Long situations that differ little from one in the quick tier."""
 
 
 @pytest.fixture
@@ -602,7 +626,7 @@ def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
         yield Site(stack, tmp_path, monkeypatch)
 
 
-@pytest.mark.parametrize("name", SITUATIONS)
+@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.slow) if name in SLOW else name for name in SITUATIONS])
 def test_the_watcher_sends_every_outage_and_nothing_else(site: Site, name: str) -> None:
     situation, expected = SITUATIONS[name]
     situation(site)
@@ -610,7 +634,7 @@ def test_the_watcher_sends_every_outage_and_nothing_else(site: Site, name: str) 
 
 
 def test_prometheus_gets_the_outages_of_the_check(site: Site) -> None:
-    provider_goes_down(site)
+    site.run(3, jobs(site.start(), 0, 3))
     assert b'rota_critical_problems{queue="",task="work",trouble="failing"} 1.0' in exposition(site.app)[0]
 
 

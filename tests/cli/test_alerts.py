@@ -11,6 +11,7 @@ from email import message_from_bytes, policy
 from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from shutil import copyfile
 from threading import Event, Thread
 from typing import Any
 
@@ -87,8 +88,8 @@ def hook(monkeypatch: pytest.MonkeyPatch) -> Iterator[Webhook]:
 
 
 @pytest.fixture
-def app(tmp_path: Path) -> Iterator[Rota]:
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def app(tmp_path: Path, sqlite_tables: Path) -> Iterator[Rota]:
+    with Rota(f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'jobs.db')}") as app:
         app.store.open()
         yield app
 

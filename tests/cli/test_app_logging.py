@@ -59,6 +59,7 @@ def output(folder: Path, setup: str, *options: str) -> str:
     return run.stdout
 
 
+@pytest.mark.slow
 def test_basic_config_gets_the_lines_of_tasks_and_their_failures(tmp_path: Path) -> None:
     assert output(tmp_path, 'logging.basicConfig(filename="app.log", level="DEBUG")') == ""
     written = (tmp_path / "app.log").read_text()

@@ -20,6 +20,7 @@ from rota.cli.demo.scenario import Expectations
 from rota.cli.demo.verify import run_checks
 from rota.model import JobRow
 from support.patience import PATIENCE
+from support.stores import only_full
 
 
 @pytest.mark.slow
@@ -47,7 +48,7 @@ def test_what_to_do_next_begins_with_a_command_that_is_there(tmp_path: Path, mon
     assert [step.split()[0] for step in next_steps(None)] == ["rota"] * 4
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_demo_keeps_a_store_that_was_named(tmp_path: Path) -> None:
     with Rota(f"sqlite:///{tmp_path / 'demo.db'}") as app:  # what an interrupted run left does not count
         app.named("demo.send_mail").using(queue="demo-mail").enqueue_many([(1,)] * 20)
@@ -78,7 +79,7 @@ def test_an_interrupted_demo_ends_its_workers_without_a_traceback(tmp_path: Path
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.parametrize(("columns", "encoding"), [(110, "utf-8"), (60, "ascii:strict")])
+@pytest.mark.parametrize(("columns", "encoding"), [only_full(110, "utf-8"), (60, "ascii:strict")])
 @pytest.mark.slow
 def test_the_demo_on_a_terminal_draws_what_happens(tmp_path: Path, columns: int, encoding: str) -> None:
     env = environment(TMPDIR=str(tmp_path), TERM="xterm-256color", PYTHONIOENCODING=encoding)

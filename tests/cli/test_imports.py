@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from cli.conftest import environment, run
 
 HEAVY = {"asyncio", "django", "psycopg", "redis", "rich", "sqlite3", "watchfiles", "rota.cli.demo", "rota.mail"}
@@ -33,6 +35,7 @@ def modules_loaded_by(*args: str, folder: Path) -> set[str]:
     return set((folder / "modules.txt").read_text().split())
 
 
+@pytest.mark.slow
 def test_help_loads_neither_the_app_nor_heavy_dependencies(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text("")
     modules = modules_loaded_by("--help", folder=tmp_path)

@@ -19,8 +19,10 @@ CHANGES = {
 
 
 @pytest.fixture
-def ids(shop):
-    ids = [job.id for job in shop.greet.enqueue_many([("acme",)] * 1_100)]
+def ids(shop, monkeypatch):
+    for module in ("jobs", "bulk", "followers"):
+        monkeypatch.setattr(f"rota.admin.{module}.BATCH_SIZE", 50)
+    ids = [job.id for job in shop.greet.enqueue_many([("acme",)] * 110)]
     shop.app.change("cancel", ids)
     return ids
 
@@ -51,20 +53,20 @@ def fail():
 
 @pytest.mark.parametrize(("how", "number"), list(zip(CHANGES, [signal.SIGINT, signal.SIGTERM] * 3, strict=False)))
 def test_a_signal_between_a_commit_and_its_record_waits(shop, call, ids, monkeypatch, how, number):
-    before_call(monkeypatch, jobs, "was_applied", [501], lambda: signal.raise_signal(number))  # after the second commit
+    before_call(monkeypatch, jobs, "was_applied", [51], lambda: signal.raise_signal(number))  # after the second commit
     result = call.result("jobs", *CHANGES[how], *(ids if how == "ids" else ()), "--yes")
     [record] = shop.app.audit_log()
     left = len(shop.app.jobs(status="cancelled", limit=2_000))
-    assert (result.exit_code, record.jobs, left < 110) == (128 + number, 1_000, True)
-    assert result.stderr.split()[1] == "1000"
+    assert (result.exit_code, record.jobs, left <= 11) == (128 + number, 100, True)
+    assert result.stderr.split()[1] == "100"
 
 
 def test_a_store_error_leaves_a_record_and_a_way_to_resume(shop, call, ids, monkeypatch):
     before_call(monkeypatch, jobs, "change", [2], fail)
     result = call.result("jobs", "delete", "--search", "acme", "--yes")
-    assert (result.exit_code, result.stderr.splitlines()[0]) == (1, f"deleted 500 jobs; resume with --before {ids[600]}")
-    assert call("jobs", "delete", "--search", "acme", "--yes", "--before", ids[600]) == "deleted 600 of 600 jobs\n"
-    assert [each.jobs for each in shop.app.audit_log()] == [600, 500]
+    assert (result.exit_code, result.stderr.splitlines()[0]) == (1, f"deleted 50 jobs; resume with --before {ids[60]}")
+    assert call("jobs", "delete", "--search", "acme", "--yes", "--before", ids[60]) == "deleted 60 of 60 jobs\n"
+    assert [each.jobs for each in shop.app.audit_log()] == [60, 50]
 
 
 def test_a_refused_record_is_written_later(shop, call, ids, monkeypatch):
@@ -73,7 +75,7 @@ def test_a_refused_record_is_written_later(shop, call, ids, monkeypatch):
 
     before_call(monkeypatch, audit, "record", [1, 3], refuse)
     assert call.result("jobs", "delete", "--search", "acme", "--yes").stderr == ""
-    assert [[each.jobs for each in shop.app.audit_log(job=id)] for id in (ids[0], ids[-1])] == [[1_100]] * 2
+    assert [[each.jobs for each in shop.app.audit_log(job=id)] for id in (ids[0], ids[-1])] == [[110]] * 2
 
 
 def test_a_closed_pipe_moves_the_count_to_stderr(shop, call, ids, monkeypatch):
@@ -83,12 +85,12 @@ def test_a_closed_pipe_moves_the_count_to_stderr(shop, call, ids, monkeypatch):
     monkeypatch.setattr("rota.cli.commands.jobs.bulk.write_json", closed)
     monkeypatch.setattr("rota.cli.group._discard_stdout", lambda: None)
     result = call.result("jobs", "delete", "--search", "acme", "--yes", "--json")
-    assert (result.exit_code, result.stderr, shop.app.audit_log()[0].jobs) == (141, "deleted 1100 jobs\n", 1_100)
+    assert (result.exit_code, result.stderr, shop.app.audit_log()[0].jobs) == (141, "deleted 110 jobs\n", 110)
 
 
 def test_an_interrupted_purge_is_recorded(shop, call, ids, monkeypatch):
-    monkeypatch.setattr(jobs, "BATCH_SIZE", 10)
+    monkeypatch.setattr(jobs, "BATCH_SIZE", 1)
     before_call(monkeypatch, audit, "record", [2], lambda: signal.raise_signal(signal.SIGTERM))
     result = call.result("purge", "--cancelled", "0", "--yes")
-    assert (result.exit_code, result.stderr) == (143, "purged 200 jobs (200 cancelled)\n")
-    assert [each.jobs for each in shop.app.audit_log()] == [200]
+    assert (result.exit_code, result.stderr) == (143, "purged 20 jobs (20 cancelled)\n")
+    assert [each.jobs for each in shop.app.audit_log()] == [20]

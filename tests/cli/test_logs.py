@@ -61,7 +61,7 @@ def test_each_of_several_processes_logs_its_name() -> None:
 
 @pytest.mark.parametrize("kind", list(EventKind))
 @pytest.mark.parametrize(
-    "reason", ["plain", "two\nlines", "\x1b[2J", "\0", "\ud800", "\u202e", "\u2028", "日本語", "x" * 100_000]
+    "reason", ["two\nlines \x1b[2J \0 \u202e \u2028 日本語", "\ud800", "x" * 100_000], ids=["controls", "surrogate", "long"]
 )
 def test_any_reason_is_one_line(kind: EventKind, reason: str) -> None:
     told = event(kind, reason)
@@ -166,6 +166,7 @@ class Stuck(io.StringIO):
         return super().write(text)
 
 
+@pytest.mark.slow
 def test_a_stream_that_is_stuck_holds_nobody_up_and_what_was_dropped_is_counted() -> None:
     stream = Stuck()
     writer = BackgroundHandler(stream, lambda made: str(made.msg))

@@ -134,12 +134,12 @@ def test_a_file_that_is_not_there_is_not_made_by_a_look(tmp_path: Path) -> None:
     assert not (tmp_path / "typo.db").exists()
 
 
-@pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
-def test_missing_tables_are_reported_with_the_command_that_creates_them(url: str, tmp_path: Path) -> None:
-    ended = run("stats", "--url", url, cwd=tmp_path)
+@pytest.mark.all_stores
+def test_missing_tables_are_reported_with_the_command_that_creates_them(shared_url: str, tmp_path: Path) -> None:
+    ended = run("stats", "--url", shared_url, cwd=tmp_path)
     assert ended.returncode == 1
     assert "nothing has been enqueued there yet; `rota migrate` creates it" in ended.stderr
-    assert ("relative to" in ended.stderr) == url.startswith("sqlite:")  # only a file's place depends on the directory
+    assert ("relative to" in ended.stderr) == shared_url.startswith("sqlite:")  # only a file's place depends on the directory
 
 
 def test_bench_without_a_checkout_reports_what_to_do(tmp_path: Path) -> None:

@@ -23,6 +23,12 @@ END = "-- Older processes end.\n\nalter table rota_jobs add column colour text;\
 
 
 @pytest.fixture
+def url(shared_url: str) -> str:
+    """A store of the test's own, because a migration would change a schema that is used again."""
+    return shared_url
+
+
+@pytest.fixture
 def fresh(tmp_path: Path) -> str:
     """The URL of a file that is not there."""
     return f"sqlite:///{tmp_path / 'fresh.db'}"
@@ -50,7 +56,7 @@ def test_a_file_of_other_tables_is_a_store_that_has_none_yet(fresh: str, tmp_pat
     assert (tmp_path / "fresh.db").read_bytes() == before
 
 
-@pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_a_plan_reports_whether_workers_may_stay_up(call: Call) -> None:
     with newer(GO_ON.replace("go on", "go on: they see no colours")):
         said = call("migrate", "--plan")
@@ -64,7 +70,7 @@ def test_a_plan_reports_whether_workers_may_stay_up(call: Call) -> None:
         assert call.json("migrate", "--check") == {"new": False, "older_may_stay": True, "migrations": []}
 
 
-@pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_newer_tables_that_may_be_used_are_not_called_this_versions(call: Call) -> None:
     with newer(GO_ON):
         call("migrate")
@@ -72,7 +78,7 @@ def test_newer_tables_that_may_be_used_are_not_called_this_versions(call: Call) 
         assert re.search(r"are from a newer Rota \(version 999; this one creates version \d+\)", call(*args))
 
 
-@pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_a_failed_check_differs_from_a_pending_migration(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def told(*args: str) -> str:
         ended = call.result("migrate", "--check", *args)
@@ -110,7 +116,7 @@ def test_sql_makes_all_or_nothing(fresh: str, tmp_path: Path, postgres_server: P
         assert "no pending migrations" in call("migrate", "--check", "--url", url)
 
 
-@pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
+@pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_sql_of_a_plan_is_that_of_what_is_due(call: Call, url: str) -> None:
     assert call("migrate", "--plan", "--sql") == "-- no pending migrations\n"
     with newer(GO_ON):

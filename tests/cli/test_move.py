@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import re
+import signal
 import sqlite3
-import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -13,12 +13,12 @@ from unittest.mock import ANY
 
 import pytest
 
-from cli.conftest import Call, command, environment, on_terminal
+from cli.conftest import Call, environment, on_terminal
 from cli.conftest import run as in_process
 from rota._utils.ids import new_id
 from rota.model import WorkerRow
 from support import warm
-from support.stores import only_full, ready_url
+from support.stores import ready_url
 from support.transfers import contents, digest, fill, opened, some
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
@@ -153,35 +153,49 @@ def test_no_password_is_shown(tmp_path: Path, request: pytest.FixtureRequest, ca
 
 def test_progress_is_printed_as_lines_without_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
-    some(source, 4_997)
+    some(source, 1_997)
     ended = in_process("move", "--from", source, "--to", target, "--json", cwd=tmp_path)
-    assert ended.stderr.splitlines() == [f"{what}: {n}000 of 5000 jobs" for what in ("moved", "checked") for n in range(1, 6)]
-    assert json.loads(ended.stdout)["written"] == 5_000
+    assert ended.stderr.splitlines() == [f"{what}: {n}000 of 2000 jobs" for what in ("moved", "checked") for n in (1, 2)]
+    assert json.loads(ended.stdout)["written"] == 2_000
 
 
 def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
-    some(source, 4_997)
+    some(source, 1_997)
     said = on_terminal("move", "--from", source, "--to", target, cwd=tmp_path, env=environment(TERM="xterm"), columns=200)
-    assert re.search(r"moved .*5000/5000", said)
-    assert re.search(r"checked .*5000/5000", said)
-    assert "both have the same 5000 jobs: 5000 queued" in said
+    assert re.search(r"moved .*2000/2000", said)
+    assert re.search(r"checked .*2000/2000", said)
+    assert "both have the same 2000 jobs: 2000 queued" in said
 
 
-@pytest.mark.parametrize("line", ["moved: 1", only_full("moved: 12"), "checked: 12"])
-@pytest.mark.full(unless="postgres-moved|-redis-checked")
+# Runs a command, and kills itself when it reports the line of progress that the first argument begins.
+KILLED = """
+import signal, sys
+from rota.cli import main
+
+line, write = sys.argv.pop(1), sys.stderr.write
+sys.stderr.write = lambda text: signal.raise_signal(signal.SIGKILL) if str(text).startswith(line) else write(text)
+main()
+"""
+
+
+def move_until(line: str, source: str, target: str) -> None:
+    asked = [sys.executable, "-c", KILLED, line, "move", "--from", source, "--to", target]
+    assert warm.run(asked, env=environment(), timeout=60).returncode == -signal.SIGKILL
+
+
+@pytest.mark.parametrize(
+    ("urls", "line"),
+    [(("sqlite", "postgres"), "moved: 1"), (("redis", "sqlite"), "moved: 2"), (("postgres", "redis"), "checked: 2")],
+    indirect=["urls"],
+    ids=["sqlite-postgres", "redis-sqlite", "postgres-redis"],
+)
 def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)
-    some(source, 12_000)
+    some(source, 2_000)
     before = contents(source)
-    asked = command("move", "--from", source, "--to", target)
-    with warm.Popen(asked, cwd=tmp_path, env=environment(), stderr=subprocess.PIPE, text=True) as process:
-        assert process.stderr is not None
-        for said in process.stderr:
-            if said.startswith(line):
-                process.kill()
-                break
+    move_until(line, source, target)
     ended = in_process("move", "--from", source, "--to", target, "--json", cwd=tmp_path)
     moved = json.loads(ended.stdout)
     assert moved["differences"] == []
@@ -225,13 +239,8 @@ def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> Non
 
 def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:
     source, target = files
-    some(source, 11_997)
-    asked = command("move", "--from", source, "--to", target, "--json")
-    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-    with warm.Popen(asked, cwd=tmp_path, env=environment(), **pipes) as process:  # type: ignore[call-overload]
-        process.stderr.readline()
-        process.kill()
-        process.communicate()
+    some(source, 1_997)
+    move_until("moved: 1", source, target)
     with closing(sqlite3.connect(target.removeprefix("sqlite:///"))) as there, there:
         there.execute("update rota_seal set lifted = true")
         there.execute("update rota_jobs set priority = 7 where rowid = 3")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from shutil import copyfile
 
 import pytest
 
@@ -21,9 +22,9 @@ AfterAPage = Callable[[Callable[[], object]], None]
 
 
 @pytest.fixture
-def source(tmp_path: Path) -> str:
+def source(tmp_path: Path, sqlite_tables: Path) -> str:
     """The URL of a file with jobs in it."""
-    url = f"sqlite:///{tmp_path / 'old.db'}"
+    url = f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'old.db')}"
     some(url, 3)
     return url
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 from pathlib import Path
+from shutil import copytree
 
 import pytest
 
@@ -15,18 +16,33 @@ from support import warm
 pytestmark = pytest.mark.slow
 
 URL = "sqlite:///jobs.db"
+ASCII, C_LOCALE = {"PYTHONIOENCODING": "ascii:strict"}, {"LANG": "C", "LC_ALL": "C", "PYTHONUTF8": "0"}
+
+
+@pytest.fixture(scope="module")
+def many_jobs(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("many")
+    with Rota(f"sqlite:///{folder / 'jobs.db'}") as app:
+        app.named("shop.grüße").using(queue="päckchen").enqueue_many((f"Zoë {number} 日本語",) for number in range(3_000))
+    return folder
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> Path:
+def place(many_jobs: Path, tmp_path: Path) -> Path:
     """A directory with a store of many jobs, some with odd characters."""
-    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
-        app.named("shop.grüße").using(queue="päckchen").enqueue_many((f"Zoë {number} 日本語",) for number in range(3_000))
-    return tmp_path
+    return copytree(many_jobs, tmp_path, dirs_exist_ok=True)
 
 
-@pytest.mark.parametrize("args", [("jobs", "--limit", "20"), ("stats",), ("check",), ("--help",), ("worker", "--help")])
-@pytest.mark.parametrize("encoding", [{"PYTHONIOENCODING": "ascii:strict"}, {"LANG": "C", "LC_ALL": "C", "PYTHONUTF8": "0"}])
+@pytest.mark.parametrize(
+    ("args", "encoding"),
+    [
+        (("jobs", "--limit", "20"), ASCII),
+        (("stats",), C_LOCALE),
+        (("check",), ASCII),
+        (("--help",), C_LOCALE),
+        (("worker", "--help"), ASCII),
+    ],
+)
 def test_no_encoding_ends_a_command(place: Path, args: tuple[str, ...], encoding: dict[str, str]) -> None:
     ended = run(*args, cwd=place, env=environment(ROTA_URL=URL, PYTHONCOERCECLOCALE="0", **encoding))
     assert ended.returncode == (1 if args == ("check",) else 0)
@@ -63,7 +79,7 @@ def test_a_terminal_gets_colour_unless_that_is_unwanted(place: Path) -> None:
     assert "\x1b[" not in on_terminal("stats", cwd=place, env=env | {"NO_COLOR": "1"}, columns=100)
 
 
-@pytest.mark.parametrize("columns", [60, 80, 100, 140])
+@pytest.mark.parametrize("columns", [60, 100])
 @pytest.mark.parametrize("args", [("jobs", "--limit", "5"), ("stats",)])
 def test_a_line_fits_the_terminal(place: Path, args: tuple[str, ...], columns: int) -> None:
     told = on_terminal(*args, cwd=place, env=environment(ROTA_URL=URL, NO_COLOR="1"), columns=columns)

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import click
-import pytest
 
 from rota.cli.group import rota
 
@@ -34,13 +33,12 @@ def section(path: str) -> str:
     return found[1]
 
 
-@pytest.mark.parametrize("path", COMMANDS)
-def test_the_page_mentions_each_option_of_each_command(path: str) -> None:
-    text = section(path)
-    options = [name for param in COMMANDS[path].params if isinstance(param, click.Option) for name in param.opts]
-    missing = [name for name in options if not re.search(rf"`{re.escape(name)}[ `]", text + COMMON_OPTIONS)]
-    assert not missing
-    assert f"$ {path}" in text
+def test_the_page_mentions_each_option_of_each_command() -> None:
+    for path, command in COMMANDS.items():
+        text = section(path)
+        options = [name for param in command.params if isinstance(param, click.Option) for name in param.opts]
+        assert [name for name in options if not re.search(rf"`{re.escape(name)}[ `]", text + COMMON_OPTIONS)] == [], path
+        assert f"$ {path}" in text
 
 
 def test_the_page_has_no_command_that_is_not_there() -> None:
@@ -59,10 +57,8 @@ def test_the_page_gives_the_options_as_they_are() -> None:
                 assert re.search(in_prose_or_table, section(path)), (path, param.opts)
 
 
-@pytest.mark.parametrize("path", COMMANDS)
-def test_each_commands_help_has_examples(path: str) -> None:
-    command = COMMANDS[path]
-    assert command.help is not None
-    assert "Examples:" in command.help
-    assert f"  {path}" in command.help
-    assert command.short_help
+def test_each_commands_help_has_examples() -> None:
+    for path, command in COMMANDS.items():
+        assert "Examples:" in (command.help or ""), path
+        assert f"  {path}" in command.help
+        assert command.short_help, path

@@ -118,6 +118,7 @@ def test_it_needs_no_write_lock_on_sqlite(tmp_path: Path, code: Any) -> None:
         assert Call().json(*code(url, "Welcome!"), status=1)["fails"] == 2
 
 
+@pytest.mark.slow
 def test_a_role_that_may_only_select_is_enough(postgres_server: PostgresServer, code: Any) -> None:
     with postgres_server.database(tables=True) as url, psycopg.connect(url, autocommit=True) as owner:
         fill(url)

@@ -7,6 +7,7 @@ import json
 import logging
 from collections.abc import Iterator
 from pathlib import Path
+from shutil import copyfile
 
 import pytest
 from click.testing import CliRunner, Result
@@ -18,8 +19,8 @@ from support.app_helpers import states
 
 
 @pytest.fixture
-def app(tmp_path: Path) -> Iterator[Rota]:
-    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+def app(tmp_path: Path, sqlite_tables: Path) -> Iterator[Rota]:
+    with Rota(f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'jobs.db')}") as app:
         yield app
 
 

@@ -10,6 +10,7 @@ import signal
 import tracemalloc
 from collections.abc import Iterator
 from pathlib import Path
+from shutil import copyfile
 from typing import Any
 
 import pytest
@@ -60,8 +61,8 @@ def make_app(url: str, **options: Any) -> Rota:
 
 
 @pytest.fixture
-def app(tmp_path: Path) -> Iterator[Rota]:
-    with make_app(f"sqlite:///{tmp_path}/jobs.db") as app:
+def app(tmp_path: Path, sqlite_tables: Path) -> Iterator[Rota]:
+    with make_app(f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'jobs.db')}") as app:
         yield app
 
 
@@ -102,7 +103,7 @@ def test_a_bad_value_size_or_limit_key_enqueues_nothing(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-@pytest.mark.slow(unless="-9")
+@pytest.mark.slow
 def test_resuming_neither_doubles_nor_skips(url: str, tmp_path: Path, number: int) -> None:
     (tmp_path / "stopping.py").write_text(STOPPING)
     (tmp_path / "rows.csv").write_text(numbers(1_500))

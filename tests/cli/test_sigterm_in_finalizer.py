@@ -38,9 +38,10 @@ ROTA = ["-m", "rota", "--app", "shop:app"]
     ("arguments", "status"),
     [
         pytest.param([*ROTA, "metrics", "--port", "0"], 0, id="metrics"),
-        pytest.param(["shop.py"], 143, id="embedded", marks=pytest.mark.slow),
+        pytest.param(["shop.py"], 143, id="embedded"),
     ],
 )
+@pytest.mark.slow
 def test_the_program_ends(tmp_path, arguments, status):
     (tmp_path / "shop.py").write_text(PROGRAM)
     ended = subprocess.run(

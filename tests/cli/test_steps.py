@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from shutil import copyfile
 
 import pytest
 
@@ -17,8 +18,8 @@ APPROVAL = 'Approval as {"ok": bool, "note"?: str}'
 
 
 @pytest.fixture
-def url(tmp_path: Path) -> str:
-    return f"sqlite:///{tmp_path}/jobs.db"
+def url(tmp_path: Path, sqlite_tables: Path) -> str:
+    return f"sqlite:///{copyfile(sqlite_tables, tmp_path / 'jobs.db')}"
 
 
 @pytest.fixture

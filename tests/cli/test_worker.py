@@ -219,7 +219,10 @@ def test_a_worker_does_not_import_what_it_does_not_use(tmp_path: Path) -> None:
     )
     with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
         app.send("shop.loaded")
-    modules = set(run("worker", "--app", "shop:app", cwd=tmp_path, env=environment()).stdout.split())
+    cold = subprocess.check_output(
+        command("worker", "--app", "shop:app"), cwd=tmp_path, env=environment(), text=True, timeout=60
+    )
+    modules = set(cold.split())
     assert "rota.worker.worker" in modules
     assert not modules & {"rich", "asyncio", "psycopg", "rota.cli.demo", "rota.cli.commands.jobs.list"}
 

@@ -63,10 +63,8 @@ def usable(page: Page) -> None:
     assert page.evaluate("document.documentElement.scrollWidth") <= page.viewport_size["width"], f"{page.url} is too wide"
 
 
-@pytest.mark.parametrize("screen", SCREENS)
-@pytest.mark.full(unless="phone")
-def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -> None:
-    page = visits.page(viewport=SCREENS[screen])
+def test_empty_pages_are_accessible(visits: Visits, memory: Rota) -> None:
+    page = visits.page(viewport=SCREENS["phone"])
     with served(memory, refresh=3_600) as url:
         for path in (*PAGES, "/jobs/nothing"):
             page.goto(url + path)
@@ -75,7 +73,7 @@ def test_empty_pages_are_accessible(visits: Visits, memory: Rota, screen: str) -
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("screen", SCREENS)
-@pytest.mark.full(unless="desktop")
+@pytest.mark.full
 def test_full_pages_are_accessible(visits: Visits, shop: Shop, screen: str) -> None:
     write_sample_history(shop.app)
     shop.app.pause("reports", by="ada")

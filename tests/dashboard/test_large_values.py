@@ -45,6 +45,7 @@ def peak(read: Callable[[], object]) -> int:
 
 
 @pytest.mark.all_stores
+@pytest.mark.full(unless="sqlite")
 def test_pages_and_commands_do_not_load_all_large_values(app: Rota, store_url: str) -> None:
     large = {"password": "hunter2", "text": "xé" * (SIZE // 3) + " needle"}
 
@@ -91,6 +92,7 @@ def test_pages_and_commands_do_not_load_all_large_values(app: Rota, store_url: s
 
 
 @pytest.mark.all_stores
+@pytest.mark.full(unless="sqlite")
 def test_a_job_page_loads_neither_its_whole_values_nor_all_attempts(app: Rota) -> None:
     @app.task(name="echo", keep_result=True, max_attempts=200, retry=0)
     def echo(value: str, failures: int) -> str:

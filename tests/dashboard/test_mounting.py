@@ -28,6 +28,7 @@ from dashboard.shop import PAGES, SAME_ORIGIN, Shop, client_of, elements
 from rota import Rota
 from rota.dashboard import Access, Dashboard
 from rota.http import Api, Grant
+from support import warm
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -198,7 +199,7 @@ def test_the_command_explains_why_it_cannot_start(url: str) -> None:
     def refusal(*arguments: str, before: str = "", **environment: str) -> str:
         code = f"import sys; {before}from rota.cli import main; main()"
         line = [sys.executable, "-c", code, "dashboard", *arguments]
-        done = subprocess.run(line, capture_output=True, text=True, env=os.environ | environment, timeout=60, check=False)
+        done = warm.run(line, capture_output=True, text=True, env=os.environ | environment, timeout=60, check=False)
         assert (done.returncode > 0, "Traceback" in done.stderr) == (True, False), done.stderr
         return done.stderr
 
@@ -213,7 +214,7 @@ def test_the_command_explains_why_it_cannot_start(url: str) -> None:
 
 @pytest.mark.slow
 def test_the_wheel_has_the_templates_static_files_and_licences(tmp_path: Path) -> None:
-    subprocess.run([sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", tmp_path, ROOT], check=True)
+    warm.run([sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", tmp_path, ROOT], check=True)
     with zipfile.ZipFile(next(tmp_path.glob("rota-*.whl"))) as wheel:
         packed = set(wheel.namelist())
     source = ROOT / "src"

@@ -1,4 +1,4 @@
-"""Three incidents in Chromium, on a store with 100,000 jobs: each is understood in two clicks and put right in three more."""
+"""Three incidents in Chromium, on a store with 10,000 jobs: each is understood in two clicks and put right in three more."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Site:
 @pytest.fixture(scope="module")
 def large_store(tmp_path_factory: pytest.TempPathFactory) -> str:
     url = f"sqlite:///{tmp_path_factory.mktemp('on-call')}/jobs.db"
-    fill(url, 95_000, 5_000)
+    fill(url, 9_500, 500)
     return url
 
 

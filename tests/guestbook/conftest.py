@@ -9,10 +9,12 @@ from contextlib import ExitStack
 from email import message_from_bytes, policy
 from email.message import EmailMessage
 from pathlib import Path
+from shutil import copyfile
 from time import time
 from typing import Any
 
 import pytest
+from argon2 import PasswordHasher
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
@@ -109,6 +111,12 @@ def text_of(letter: EmailMessage, kind: str = "plain") -> str:
 MakeSite = Callable[..., Site]
 
 
+@pytest.fixture(autouse=True)
+def _cheap_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A guestbook in a process of its own keeps the real parameters."""
+    monkeypatch.setattr("examples.guestbook.passwords._hasher", PasswordHasher(time_cost=1, memory_cost=8, parallelism=1))
+
+
 @pytest.fixture
 def sink() -> Iterator[Sink]:
     sink = Sink()
@@ -117,8 +125,9 @@ def sink() -> Iterator[Sink]:
 
 
 @pytest.fixture
-def make_site(tmp_path: Path, sink: Sink) -> Iterator[MakeSite]:
+def make_site(tmp_path: Path, sqlite_tables: Path, sink: Sink) -> Iterator[MakeSite]:
     """Makes sites, on the same SQLite file and mail server where nothing else is said."""
+    copyfile(sqlite_tables, tmp_path / "guestbook.db")
     with ExitStack() as made:
 
         def make(**settings: Any) -> Site:

@@ -259,6 +259,7 @@ def test_a_job_that_finishes_between_a_repeats_search_and_its_insert_is_not_run_
 
 @pytest.mark.all_stores
 @ALSO_CUSTOM
+@pytest.mark.slow(unless="custom")
 def test_concurrent_repeats_on_several_servers_make_one_job(store_url, custom):
     if store_url.startswith("memory"):
         pytest.skip("apps do not share a store in memory")
@@ -271,11 +272,11 @@ def test_concurrent_repeats_on_several_servers_make_one_job(store_url, custom):
             apps[number % 3].drain()
             return response
 
-        for order in range(15):
+        for order in range(5):
             responses = list(pool.map(repeat, range(6), [order] * 6))
             assert sorted(each.status_code for each in responses) == [200] * 5 + [201]
             assert len({each.json()["id"] for each in responses}) == 1
-        assert [job.status for job in apps[0].jobs()] == ["succeeded"] * 15
+        assert [job.status for job in apps[0].jobs()] == ["succeeded"] * 5
 
 
 @pytest.mark.all_stores

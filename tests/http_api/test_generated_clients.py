@@ -14,7 +14,7 @@ from rota import Rota
 from rota.http import Api, Grant
 from support.django_environments import UV
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
 PYTHON = """
 import importlib, pkgutil, sys

@@ -2,7 +2,6 @@
 
 import os
 import re
-import subprocess
 import sys
 import threading
 from contextlib import contextmanager
@@ -17,6 +16,7 @@ from rota import Rota
 from rota.cli.commands.api import api
 from rota.http import Api, Grant
 from rota.http.wsgi import Wsgi
+from support import warm
 from support.redis_servers import free_port
 from support.workers import eventually
 
@@ -52,7 +52,7 @@ def environment():
 
 @contextmanager
 def running(folder, command):
-    with subprocess.Popen([sys.executable, "-m", *command.split()], cwd=folder, env=environment()) as process:
+    with warm.Popen([sys.executable, "-m", *command.split()], cwd=folder, env=environment()) as process:
         try:
             yield process
         finally:
@@ -72,7 +72,7 @@ def running(folder, command):
 )
 def test_a_job_is_enqueued_and_its_result_read(folder, server, prefix, worker):
     if worker.startswith("django"):
-        subprocess.run([sys.executable, "-m", "django", "migrate"], cwd=folder, env=environment(), check=True)
+        warm.run([sys.executable, "-m", "django", "migrate"], cwd=folder, env=environment(), check=True)
     port = free_port()
     with (
         running(folder, f"{server} --port {port}") as process,

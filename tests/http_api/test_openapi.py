@@ -35,7 +35,8 @@ def document_of(app, **grant):
 
 
 def fits(value, name, document):
-    return jsonschema_rs.Draft202012Validator(document | {"$ref": f"#/components/schemas/{name}"}).is_valid(value)
+    schema = {"components": document["components"], "$ref": f"#/components/schemas/{name}"}
+    return jsonschema_rs.Draft202012Validator(schema).is_valid(value)
 
 
 SCALARS = ["1.10", "aGk=", "2026-01-02T03:04:05Z", "2026-01-02", "PT5S", "00000000-0000-0000-0000-000000000001", 0.5]
@@ -130,15 +131,16 @@ TOGETHER = {"delay": 1, "run_at": VALUES[-1], "key": "a", "key_until": "1h", "re
 TOGETHER |= {"when": "ended", "sequence": "a", "halt": True}
 
 
-def test_options_that_fit_the_schema_are_accepted(app):
+@pytest.mark.parametrize("size", [1, 2, pytest.param(3, marks=pytest.mark.slow)])
+def test_options_that_fit_the_schema_are_accepted(app, size):
     document, parent = document_of(app), app.send("index").id
     schema = document | {"$ref": "#/components/schemas/CallOptions"}
     validator = jsonschema_rs.Draft202012Validator(schema, validate_formats=True)
     assert list(document["components"]["schemas"]["CallOptions"]["properties"]) == list(CallOptions.__struct_fields__)
     singles = [{name: value} for name in CallOptions.__struct_fields__ for value in VALUES]
-    groups = [dict(group) for size in (2, 3) for group in combinations(TOGETHER.items(), size)]
+    groups = [dict(group) for group in combinations(TOGETHER.items(), size)]
     with client_of(app) as client:
-        for options in [*filter(validator.is_valid, singles), *groups]:
+        for options in filter(validator.is_valid, singles) if size == 1 else groups:
             sent = options | ({"after": parent} if options.get("after") == ID else {})
             response = client.post("/v1/tasks/export/jobs", json={"args": [{"pages": 1}], "options": sent})
             assert response.is_success == validator.is_valid(options), (options, response.text)

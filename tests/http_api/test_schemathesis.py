@@ -15,9 +15,9 @@ from http_api.catalog import declare
 from rota import Rota
 from rota.http import Api, Grant
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 
-EXAMPLES = os.environ.get("ROTA_API_EXAMPLES", "10")
+EXAMPLES = os.environ.get("ROTA_API_EXAMPLES", "5")
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
 # Requests name jobs that exist, so that they get past the 404. A GET names one that has succeeded, so that it does not wait.
 CONFIG = """

@@ -16,7 +16,7 @@ from rota import DriverMissing, Limit, NotSupported, Rota, Snooze, __version__
 from rota._utils.clock import SECOND
 from rota.metrics import exposition
 from rota.metrics.families import BUCKETS
-from rota.metrics.load import MAX_NAMES, OTHER
+from rota.metrics.load import OTHER
 from rota.model.histogram import EDGES
 from rota.stores.base import Store
 from support.app_helpers import claimed, joined
@@ -161,14 +161,15 @@ def test_workers_add_no_series(memory):
     assert len(Scrape(memory).samples) == before
 
 
-def test_generated_names_are_summed_beyond_the_cap(memory):
+def test_generated_names_are_summed_beyond_the_cap(memory, monkeypatch):
+    monkeypatch.setattr("rota.metrics.load.MAX_NAMES", 5)
     memory.task(name="zz", queue="zz")(lambda: None).enqueue()
-    for number in range(MAX_NAMES + 100):
+    for number in range(8):
         memory.named(f"t{number}").using(queue=f"q{number}").enqueue()
     scrape = Scrape(memory)
     for name in ("rota_queue_demand", "rota_task_waiting_jobs"):
-        assert (len(scrape.values(name)), sum(scrape.values(name))) == (MAX_NAMES + 1, MAX_NAMES + 101)
-        assert (scrape(name, queue="zz"), scrape(name, queue=OTHER)) == (1, 101)
+        assert (len(scrape.values(name)), sum(scrape.values(name))) == (6, 9)
+        assert (scrape(name, queue="zz"), scrape(name, queue=OTHER)) == (1, 4)
 
 
 def test_names_stay_text(memory):

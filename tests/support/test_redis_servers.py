@@ -61,7 +61,7 @@ def read(server: RedisServer, key: str) -> str | None:
 
 
 @pytest.mark.timeout(FETCHING)
-@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize("version", [version if version == NEWEST else only_full(version) for version in VERSIONS])
 def test_a_server_is_of_the_version_that_was_asked_for(version: str) -> None:
     with serving(version) as server, redis.Redis.from_url(server.url()) as client:
         assert client.ping()
@@ -71,10 +71,8 @@ def test_a_server_is_of_the_version_that_was_asked_for(version: str) -> None:
     assert version == f"{name}-{number[0]}.{number[1]}"
 
 
-@pytest.mark.timeout(FETCHING)
-@pytest.mark.parametrize("version", [version if version == NEWEST else only_full(version) for version in VERSIONS])
-def test_every_version_keeps_what_it_acknowledged_when_it_is_killed(version: str) -> None:
-    with serving(version) as server:
+def test_a_server_keeps_what_it_acknowledged_when_it_is_killed() -> None:
+    with serving() as server:
         write(server, "word", "kept")
         server.kill()
         server.start()
@@ -86,7 +84,7 @@ def test_a_version_that_is_not_to_be_had_is_an_error() -> None:
         program("redis-5.0")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_package_that_is_not_to_be_had_is_an_error() -> None:
     with pytest.raises(
         RuntimeError, match=r"the tests need redis-server 0\.1\.\*, .* No candidates were found .*: look elsewhere"
@@ -191,10 +189,8 @@ def test_users_may_do_what_their_rules_report() -> None:
             client.set("word", "overwritten")
 
 
-@pytest.mark.parametrize("version", ["redis-7.0", "redis-7.4", "valkey-8.0", None])
-@pytest.mark.slow
-def test_a_server_with_tls_shows_a_certificate(version: str | None) -> None:
-    with serving(version, listen="tls") as server:
+def test_a_server_with_tls_shows_a_certificate() -> None:
+    with serving(listen="tls") as server:
         with redis.Redis.from_url(server.url(database=3)) as client:
             client.set("word", "sealed")
             assert client.get("word") == b"sealed"

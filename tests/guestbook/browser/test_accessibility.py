@@ -27,7 +27,7 @@ from guestbook.browser.server import (
 from guestbook.browser.visits import Visits, accessible, faults
 from mail.sinks import sink
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 NARROW = {"width": 320, "height": 640}
 """What a page has to do with when a common screen shows it four times as large."""
