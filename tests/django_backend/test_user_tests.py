@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass
 from importlib.util import find_spec
@@ -117,10 +118,11 @@ def test_database_store_refuses_the_real_database(project: Project) -> None:
 @pytest.mark.slow
 def test_pytest_django(project: Project) -> None:
     (project.folder / "pytest.ini").write_text("[pytest]\n")
-    cases = str(PROJECT / "bakery/pytest_cases.py")
+    # In their own folder, pytest would import the packages of this suite above them.
+    cases, leaks = (shutil.copy(PROJECT / f"bakery/{name}_cases.py", project.folder) for name in ("pytest", "leak"))
     options = ["-c", "pytest.ini", "--noconftest", "--import-mode=importlib", "-p", "no:cacheprovider", "--assert=plain"]
     assert "6 passed" in project.run("-m", "pytest", *options, cases, *(["-n2"] if "postgres" in project.url else []))
-    assert "9 passed" in project.run("-m", "pytest", *options, str(PROJECT / "bakery/leak_cases.py"))
+    assert "9 passed" in project.run("-m", "pytest", *options, leaks)
 
 
 LOCAL_BACKENDS = """
