@@ -313,6 +313,7 @@ def test_the_limit_counts_bytes_not_characters() -> None:
         taking(str).encode(("🙂" * 30,), {}, 100)
 
 
+@pytest.mark.slow
 def test_a_payload_of_sixteen_megabytes_comes_back_whole() -> None:
     text = "ab\x00" * 5_000_000
     signature = taking(str)

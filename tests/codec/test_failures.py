@@ -299,6 +299,7 @@ def test_a_failure_within_rota_alone_keeps_its_frames() -> None:
     assert "/lib/rota/attempt.py" in failure_of(below(caught.value)).trace
 
 
+@pytest.mark.slow
 def test_an_ascii_locale_changes_nothing() -> None:
     code = (
         "from rota.codec import failure_of, show\n"

@@ -42,6 +42,7 @@ with override_settings(ROOT_URLCONF=Urls):
 """
 
 
+@pytest.mark.slow
 def test_a_project_keeps_its_own_app_command_and_urls_named_rota(tmp_path: Path) -> None:
     commands = tmp_path / "staff/rota/management/commands"
     commands.mkdir(parents=True)

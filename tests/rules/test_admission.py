@@ -98,6 +98,7 @@ def has_room(size: Size, used: Usage, now: Micros) -> bool:
     return opens_at(size, used, now) == now
 
 
+@pytest.mark.slow
 @given(situations)
 def test_a_held_job_is_explained_by_its_first_full_limit(situation: dict[str, Any]) -> None:
     """As it is at that moment: what was let in before counts, and nothing after, which is the same where it is full."""
@@ -120,6 +121,7 @@ def test_a_held_job_is_explained_by_its_first_full_limit(situation: dict[str, An
     assert used == situation["usage"] | dict(admission.usage)
 
 
+@pytest.mark.slow
 @given(situations)
 def test_every_job_is_decided_until_the_slots_are_taken(situation: dict[str, Any]) -> None:
     admission = admit(**situation)
@@ -130,6 +132,7 @@ def test_every_job_is_decided_until_the_slots_are_taken(situation: dict[str, Any
     assert len(admission.admitted) <= situation["slots"]
 
 
+@pytest.mark.slow
 @given(situations)
 def test_no_job_overtakes_one_that_needs_the_same_or_less(situation: dict[str, Any]) -> None:
     sizes = situation["sizes"]
@@ -141,6 +144,7 @@ def test_no_job_overtakes_one_that_needs_the_same_or_less(situation: dict[str, A
                 assert isinstance(later, Held) or held.by not in needs[later.id]
 
 
+@pytest.mark.slow
 @given(situations)
 def test_a_permit_is_free_at_the_reported_time_and_not_before(situation: dict[str, Any]) -> None:
     sizes = situation["sizes"]
@@ -159,6 +163,7 @@ def test_a_permit_is_free_at_the_reported_time_and_not_before(situation: dict[st
             assert admission.again_at <= held.until
 
 
+@pytest.mark.slow
 @given(situations)
 def test_an_admission_reports_when_the_next_job_may_start(situation: dict[str, Any]) -> None:
     admission = admit(**situation)
@@ -250,11 +255,13 @@ def check_bounds(world: Deployment, admission: Admission) -> None:
                 assert all(last - start >= size.interval for start in earlier)
 
 
+@pytest.mark.slow
 @given(sizes, steps)
 def test_no_sequence_of_starts_and_ends_breaks_a_bound(sizes: dict[str, Size], steps: list[tuple[str, Any]]) -> None:
     after_steps(sizes, steps)
 
 
+@pytest.mark.slow
 @given(sizes, sizes, steps, steps)
 def test_nobody_is_let_in_beyond_a_limit_that_was_changed(
     sizes: dict[str, Size], others: dict[str, Size], steps: list[tuple[str, Any]], more: list[tuple[str, Any]]
@@ -276,6 +283,7 @@ def test_nobody_is_let_in_beyond_a_limit_that_was_changed(
         world.now += SECOND
 
 
+@pytest.mark.slow
 @given(sizes, steps)
 def test_all_jobs_start_in_the_end_without_a_needless_claim(sizes: dict[str, Size], steps: list[tuple[str, Any]]) -> None:
     """Liveness: a worker that claims again when a job ends, and at the moment told, drains what waits."""
@@ -294,6 +302,7 @@ def test_all_jobs_start_in_the_end_without_a_needless_claim(sizes: dict[str, Siz
     raise AssertionError(f"still waiting: {world.waiting}")
 
 
+@pytest.mark.slow
 @given(rates, st.lists(st.sampled_from((-1, 1)), min_size=1, max_size=30), st.data())
 def test_two_starts_in_a_row_are_an_interval_apart_whichever_way_the_clock_moves(
     rate: Rate, ways: list[int], data: st.DataObject
@@ -307,6 +316,7 @@ def test_two_starts_in_a_row_are_an_interval_apart_whichever_way_the_clock_moves
     assert all(abs(one - other) >= rate.interval for one, other in pairwise(starts))
 
 
+@pytest.mark.slow
 @given(rates, st.integers(0, 10 * HOUR))
 def test_a_clock_that_was_set_back_delays_a_start_by_an_interval_and_a_minute_at_the_most(rate: Rate, back: Micros) -> None:
     usage = Usage(started_at=NOW + back)

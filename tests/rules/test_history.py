@@ -25,11 +25,13 @@ def test_edges_grow_by_at_most_half() -> None:
     assert all(low < high <= 1.5 * low for low, high in pairwise(EDGES))
 
 
+@pytest.mark.slow
 @given(DURATIONS, DURATIONS)
 def test_merged_histograms_equal_the_histogram_of_all_durations(one: list[int], other: list[int]) -> None:
     assert Histogram.merge([Histogram.of(one), Histogram(), Histogram.of(other)]) == Histogram.of(one + other)
 
 
+@pytest.mark.slow
 @given(DURATIONS, st.integers(1, 100))
 def test_a_percentile_is_within_a_bucket_of_the_true_value(durations: list[int], percent: int) -> None:
     true = sorted(durations)[-(-len(durations) * percent // 100) - 1]

@@ -71,6 +71,7 @@ scalars = st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False,
 keys = st.recursive(scalars, lambda inner: st.lists(inner, max_size=3).map(tuple), max_leaves=6)
 
 
+@pytest.mark.slow
 @given(keys, keys)
 def test_keys_have_one_text_if_they_are_equal_and_only_then(one: object, other: object) -> None:
     assert (key_text(one) == key_text(other)) == (_typed(one) == _typed(other))
@@ -81,6 +82,7 @@ def _typed(value: object) -> object:
     return tuple(map(_typed, value)) if isinstance(value, tuple) else (isinstance(value, bool), value)
 
 
+@pytest.mark.slow
 @given(st.text(min_size=150) | st.integers(10**190, 10**210))
 def test_a_long_key_is_cut_to_what_an_index_holds_and_stays_its_own(value: Any) -> None:
     assert len(key_text(value)) <= KEY_LIMIT

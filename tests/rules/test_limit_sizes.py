@@ -127,6 +127,7 @@ rates = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(rates)
 def test_no_window_of_a_period_holds_more_starts_than_asked_for(text: str) -> None:
     rate = read_rate(text)
@@ -134,11 +135,13 @@ def test_no_window_of_a_period_holds_more_starts_than_asked_for(text: str) -> No
     assert (rate.interval - 1) * rate.starts < rate.period  # and no slower than that needs
 
 
+@pytest.mark.slow
 @given(st.builds(Concurrency, st.integers(1, 2_147_483_647)) | rates.map(read_rate))
 def test_a_size_may_be_kept_as_its_text(size: Size) -> None:
     assert read_size(f"{size}") == size
 
 
+@pytest.mark.slow
 @given(st.text() | st.integers() | st.floats() | st.none() | st.booleans() | st.binary())
 def test_whatever_is_written_for_a_limit_is_read_or_refused(given: Any) -> None:
     for read in (read_size, read_rate, read_concurrency, Limit):

@@ -79,6 +79,7 @@ def test_waits_never_shrink_never_vanish_and_never_overflow(policy: RetryPolicy,
     assert waits == sorted(waits)  # type: ignore[type-var]
 
 
+@pytest.mark.slow
 @given(st.floats(0, 1, exclude_max=True), st.floats(0, 1), st.integers(1, 5_000))
 def test_jitter_spreads_either_way_by_its_share_and_not_beyond_the_cap(draw: float, jitter: float, attempt: int) -> None:
     plain = Exponential().wait(attempt, ERROR, draw)

@@ -188,6 +188,7 @@ def test_a_later_reconciliation_spares_the_jobs_of_a_pending_claim() -> None:
     World("plain", 0).check(scenario)
 
 
+@pytest.mark.slow
 def test_a_rate_holds_while_workers_are_frozen_and_killed() -> None:
     def scenario(world: World) -> None:
         for _ in range(250):

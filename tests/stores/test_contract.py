@@ -21,9 +21,16 @@ QUICK_ON_POSTGRES = (
 """The modules and tests whose first case is quick on Postgres, which costs four times as much as SQLite and shares most SQL."""
 ALL_CASES = ("fences", "test_claim_passes_over_jobs_in_other_states", "test_outcome_is_kept_until_the_last_follower_is_gone")
 """Those of them in which each case checks another condition of a query."""
-FIRST_CASE = ("extremes", "test_any_text_arrives", "test_all_goes_on_once_a_seal_is_lifted")
+FIRST_CASE = ("extremes", "races", "test_any_text_arrives", "test_all_goes_on_once_a_seal_is_lifted")
 """On SQLite and Redis the contract is quick, except for the further cases of these."""
-SLOW = ("test_batches_of_thousands_go_through_every_operation",)
+SLOW = (
+    "test_a_large_turn_goes_both_ways",
+    "test_a_megabyte_of_arguments_result_and_trace_is_kept",
+    "test_batches_of_thousands_go_through_every_operation",
+    "test_jobs_that_need_rooms_in_opposite_orders_do_not_block_each_other",
+    "test_thousands_arrive_at_once",
+    "test_thousands_of_held_jobs_of_a_key_delay_no_other_keys_job",
+)
 IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 
@@ -37,10 +44,12 @@ def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator]:
     is_first = _first_cases.setdefault((item.originalname, store), item.name) == item.name
     if store == "postgres":
         is_quick = not names.isdisjoint(QUICK_ON_POSTGRES if is_first else ALL_CASES)
+    elif store == "memory":
+        is_quick = names.isdisjoint(("races", "limit_races"))
     else:
-        is_quick = names.isdisjoint(SLOW) and (is_first or names.isdisjoint(FIRST_CASE))
+        is_quick = is_first or names.isdisjoint(FIRST_CASE)
     stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))
-    return [stores] if is_quick else [stores, pytest.mark.slow]
+    return [stores] if is_quick and names.isdisjoint(SLOW) else [stores, pytest.mark.slow]
 
 
 class TestStores(StoreContract):

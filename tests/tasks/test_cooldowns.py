@@ -60,6 +60,7 @@ def test_only_the_key_of_the_reporting_job_is_closed(clocked: Rota) -> None:
     assert [room.closed_until is not None for room in clocked.limits()] == [True, False]
 
 
+@pytest.mark.slow
 def test_an_isolated_task_function_may_report_a_limit_too() -> None:
     with isolated.limited as app:
         jobs = isolated.busy.enqueue_many([()] * 2)

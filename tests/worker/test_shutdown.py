@@ -46,7 +46,7 @@ def test_a_stop_leaves_waiting_and_future_jobs_as_they_are(app: Rota) -> None:
 
 def test_a_stop_by_its_program_speaks_of_no_signals(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO", "rota")
-    with working(app):
+    with working(app, shutdown_timeout=5):
         pass
     [said] = [line for line in caplog.messages if line.startswith("stopping")]
     assert said == "stopping: 0 running, with 5 s to finish"
