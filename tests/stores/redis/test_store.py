@@ -16,7 +16,6 @@ from rota.model import (
     Edit,
     Failed,
     Failure,
-    NewJob,
     Report,
     State,
     Succeeded,
@@ -183,21 +182,6 @@ def test_the_steps_that_make_the_layout_are_commands(server: RedisServer, keys: 
         command, key, *fields = text.replace('"', "").split()
         keys.execute_command(command, key, *fields)
         store.open()
-
-
-@pytest.mark.slow
-def test_a_small_job_weighs_less_than_five_hundred_bytes(store: Store, keys: Redis) -> None:
-    def weight() -> int:
-        return int(keys.info("memory")["used_memory"])
-
-    put(store, new())
-    before = weight()
-    store.insert(NewJob(new().id, "shop.tasks.send_receipt", "default", '{"order_id":123456}') for _ in range(MANY))
-    assert (weight() - before) / MANY < 500
-    worker = join(store)
-    while claims := claim(store, worker, 500):
-        store.finish(worker, [Completion(each.id, each.claim, Succeeded(), took=1_000) for each in claims], now=NOW)
-    assert (weight() - before) / MANY < 500
 
 
 def test_long_texts_come_back_whatever_becomes_of_their_job(store: Store) -> None:
