@@ -61,7 +61,7 @@ def blocks(size: int, quick: int, slow: int, full: int) -> list[object]:
     ]
 
 
-@pytest.mark.parametrize("seeds", blocks(10, quick=10, slow=80, full=500))
+@pytest.mark.parametrize("seeds", blocks(10, quick=10, slow=40, full=500))
 def test_promises_hold(seeds: range) -> None:
     check(seeds)
 

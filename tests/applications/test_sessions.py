@@ -88,7 +88,7 @@ class Sessions:
 
 
 @pytest.mark.all_stores
-@pytest.mark.parametrize("seeds", blocks(4, quick=4, slow=12, full=32))
+@pytest.mark.parametrize("seeds", blocks(4, quick=4, slow=4, full=32))
 def test_each_message_is_read_once_in_order_or_left_with_a_warning(store_url: str, seeds: range) -> None:
     with Rota(store_url, clock=Clock(), history=False) as app:
         for seed in seeds:

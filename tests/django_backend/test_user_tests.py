@@ -77,6 +77,7 @@ def test_manage_py_test(project: Project) -> None:
 
 @_kinds("sqlite-memory", "sqlite-file", "postgres")
 @pytest.mark.slow
+@pytest.mark.full(unless="postgres")
 def test_parallel(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from fleet import SHORT_LEASE, Fleet, Program, all_final, rows_of
+from fleet import Fleet, Program, all_final, rescue, rows_of
 
 from rota import Rota, State
 from rota.admin.transfer import move
@@ -33,7 +33,9 @@ def start_counts(ledger: Path) -> Counter[str]:
 def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
     jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
     ids = [job.id for job in jobs]
-    assert worker(fleet, concurrency=1, lease=SHORT_LEASE).wait() != 0
+    first = worker(fleet, concurrency=1)
+    assert first.wait() != 0
+    rescue(app, first)
     worker(fleet)
     eventually(lambda: all_final(app, ids))
     assert start_counts(ledger) == dict.fromkeys(ids, 1)
@@ -42,15 +44,18 @@ def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) 
 
 @pytest.mark.parametrize("moved", [False, True])
 @pytest.mark.all_stores
+@pytest.mark.full(unless="False|sqlite")
 def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, moved: bool) -> None:
     job = app.send("thread", str(ledger), 600)
-    first = worker(fleet, lease=SHORT_LEASE)
+    first = worker(fleet)
     eventually(lambda: starts(ledger))
     first.kill()
     url = f"sqlite:///{tmp_path / 'moved.db'}" if moved else fleet.url
     if moved:
         app.store.expire(app.store.workers()[0].id)
         assert move(fleet.url, url).differences == []
+    else:
+        rescue(app, first)
     worker(fleet, url)
     with Rota(url) as other:
         failed = other.get(job.id).wait(60)

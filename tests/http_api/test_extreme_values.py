@@ -41,6 +41,7 @@ def requests_of(document, id):
 
 @pytest.mark.slow
 @pytest.mark.all_stores
+@pytest.mark.full(unless="postgres|redis")
 def test_no_value_gets_a_server_error(store_url):
     with Rota(store_url) as app, TestClient(Api(app, authorize=lambda request: Grant("ada"))) as client:
         declare(app)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-TIERS = {0: [], 1: [pytest.mark.slow], 2: [pytest.mark.slow], 3: [pytest.mark.full], 4: [pytest.mark.full]}
+TIERS = {0: [], 1: [pytest.mark.slow], 2: [pytest.mark.full], 3: [pytest.mark.full], 4: [pytest.mark.full]}
 """The seeds that run without the option, with their markers."""
 
 

@@ -32,6 +32,7 @@ def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attem
 
 @pytest.mark.parametrize("culprit", [False, True])
 @pytest.mark.slow
+@pytest.mark.full(unless="^0-")
 def test_a_worker_is_soon_back_at_its_full_rate_after_the_last_crash(culprit: bool, seed: int) -> None:
     slots, seconds = 32, 20
 

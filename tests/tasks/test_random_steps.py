@@ -205,7 +205,7 @@ def without_loop(coroutine):
 
 
 @pytest.mark.parametrize("examples", [12, pytest.param(60, marks=pytest.mark.timeout(600))])
-@pytest.mark.full(unless="-12|sqlite")
+@pytest.mark.full(unless="-12")
 @pytest.mark.slow
 def test_a_job_with_steps_has_the_effects_of_a_straight_run(clocked, clock, examples):
     current = {}

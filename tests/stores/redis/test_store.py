@@ -33,7 +33,6 @@ from support.workers import eventually
 
 LASTING = {"{rota}:version", "{rota}:tasks"}
 """Keys that stay when every job and every worker is gone."""
-MANY = 5_000
 
 
 @pytest.fixture
