@@ -43,6 +43,7 @@ def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
 def test_settings_that_lose_or_refuse_jobs_are_reported(
     server: RedisServer, store: Store, wrong: dict[str, str], right: dict[str, str], told: str
 ) -> None:
+    store.open()  # a full server refuses to create a store
     server.set(**wrong)
     try:
         vitals = store.vitals()
