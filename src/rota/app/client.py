@@ -448,7 +448,7 @@ class Client:
                 return next(iter(of_task(job.task, jobs if hooked is None else _reported(hooked, jobs))), None)
 
             job = job if hooked is None else hooked.stamp(job)
-            yield messages.PostToKey(self, job, message, id_until, connection, self.test_transactions), handle
+            yield messages.PostToKey(self, job, message, id_until, connection), handle
 
     def _post_eagerly(self, post: messages.PostToKey) -> Job[Any] | None:
         """Run a job that has this one message."""

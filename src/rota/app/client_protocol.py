@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from rota.model import NewJob
 from rota.rules.options import Options
 from rota.rules.schedules import Timing
 from rota.stores.base import SignalStore
 from rota.tasks.app_protocol import App
+
+if TYPE_CHECKING:
+    from rota.stores.transactions.uncommitted import Observer
 
 T = TypeVar("T")
 
@@ -19,6 +22,7 @@ class ClientProtocol(Protocol):
 
     app: App
     max_payload: int
+    test_transactions: Observer | None
 
     def check_task(self, job: NewJob) -> None: ...
     def declared_schedule(self, task: str, name: str) -> Timing | None: ...

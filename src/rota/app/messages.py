@@ -29,7 +29,7 @@ from rota.stores.sql.messages import post_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import remember
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
-from rota.stores.transactions.uncommitted import Observer, Uncommitted
+from rota.stores.transactions.uncommitted import Uncommitted
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
 
@@ -45,6 +45,7 @@ class Post:
         self._client = client
         self._message = _message(client, job, name, value, id)
         self._connection = connection
+        self._in_test = client.test_transactions is not None
 
     def send(self) -> bool:
         if self._connection is None:
@@ -52,7 +53,8 @@ class Post:
         adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                return _is_added(self._message, run_steps(store, adapter, self._steps(adapter.system)))
+                posted = run_steps(store, adapter, self._steps(adapter.system))
+                return self._joined(posted, store, adapter.follow(in_test=self._in_test))
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -73,8 +75,13 @@ class Post:
         adapter = async_adapter(self._connection, "post")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
-            steps = self._steps(adapter.system)
-            return _is_added(self._message, await arun_steps(store, adapter, steps))
+            posted = await arun_steps(store, adapter, self._steps(adapter.system))
+            return self._joined(posted, store, await adapter.afollow(in_test=self._in_test))
+
+    def _joined(self, posted: Posted, store: Store, transaction: Uncommitted | None) -> bool:
+        if is_added := _is_added(self._message, posted):
+            _remember(self._client, transaction, store, self._message)
+        return is_added
 
     def _send_to(self, job: str) -> bool:
         self._message = replace(self._message, job=job)
@@ -98,11 +105,10 @@ class PostToKey:
         message: tuple[str, object, str | None],
         id_until: Duration,
         connection: object,
-        observer: Observer | None,
     ) -> None:
         """`message` is its name, value and id."""
         check_starts(job)
-        self._client, self._connection, self._observer = client, connection, observer
+        self._client, self._connection, self._observer = client, connection, client.test_transactions
         self._message = own = _message(client, job.id, *message)
         self.id_for = NEVER if id_until == "forever" else to_duration(id_until, "id_until")
         id_key = own.posted and "message " + sha256(f"{job.task}\0{job.key}\0{own.posted}".encode()).hexdigest()
@@ -151,7 +157,9 @@ class PostToKey:
         return envelopes.post_steps(self.envelope, self._message.max_size, self.id_for, now, may_lock=system == "sqlite")
 
     def _joined(self, delivery: Delivery, store: Store, transaction: Uncommitted | None) -> Inserted | None:
-        if (inserted := self._result(delivery)) is not None:
+        if (inserted := self._result(delivery)) is not None and inserted.existed:
+            _remember(self._client, transaction, store, replace(self._message, job=inserted.id))
+        elif inserted is not None:
             remember(transaction, store, self.envelope.job, [self.envelope.job], [inserted], self._observer)
         return inserted
 
@@ -167,6 +175,12 @@ def _message(client: ClientProtocol, job: str, name: str, value: object, id: str
     text = encode_value(value, f"the value of the message {name!r}", client.max_payload)
     posted = None if id is None else posted_name(name, check_name("message id", id))
     return Message(job, inbox_name(name), text, MAX_PAYLOADS * client.max_payload, posted)
+
+
+def _remember(client: ClientProtocol, transaction: Uncommitted | None, store: Store, message: Message) -> None:
+    if transaction is not None:
+        subject = f"the message {split_name(message.inbox)[0]!r}"
+        transaction.add_link(subject, message.job, message.inbox, extended(store).dialect(), client.test_transactions)
 
 
 def _is_added(message: Message, posted: Posted) -> bool:

@@ -14,13 +14,14 @@ from rota.model import State
 from rota.rules.dependencies import KEEPS_SIGNALS, is_replaceable, signal_refused
 from rota.rules.options import check_flag, check_name
 from rota.rules.steps import wait_name
-from rota.stores.base import WorkflowStore
+from rota.stores.base import Store, WorkflowStore
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
 from rota.stores.sql.signals import early_bytes_steps, signal_steps, wait_links_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import DeferredInsert
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.stores.transactions.uncommitted import Uncommitted
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
 
@@ -48,6 +49,9 @@ class Signal:
         self._value = encode_value(value, f"the value of the signal {name!r}", client.max_payload)
         self._keep = check_flag("keep", keep)
         self._connection = None if client.app.eager else connection
+        self._in_test = client.test_transactions is not None
+        self._stored_as: str | None = None
+        """The name under which it was written in the transaction."""
 
     def send(self) -> bool:
         if self._connection is None:
@@ -55,7 +59,9 @@ class Signal:
         adapter, store = sync_adapter(self._connection, "signal"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                return run_steps(store, adapter, self._steps(adapter.system))
+                is_first = run_steps(store, adapter, self._steps(adapter.system))
+                self._remember(store, adapter.follow(in_test=self._in_test))
+                return is_first
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -84,7 +90,14 @@ class Signal:
         adapter = async_adapter(self._connection, "signal")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
-            return await arun_steps(store, adapter, self._steps(adapter.system))
+            is_first = await arun_steps(store, adapter, self._steps(adapter.system))
+            self._remember(store, await adapter.afollow(in_test=self._in_test))
+            return is_first
+
+    def _remember(self, store: Store, transaction: Uncommitted | None) -> None:
+        if transaction is not None and self._stored_as is not None:
+            dialect, observer = extended(store).dialect(), self._client.test_transactions
+            transaction.add_link(f"the signal {self._name!r}", self._job, self._stored_as, dialect, observer)
 
     def _send_to(self, job: str) -> bool:
         self._job = job
@@ -115,6 +128,7 @@ class Signal:
             self._check_size((yield from early_bytes_steps(self._job, wait)))
             steps = signal_steps(self._job, wait, self._value, now, may_lock=may_lock, keep=self._keep)
             if (yield from steps):
+                self._stored_as = wait
                 return not timeouts or 0 in (yield from wait_links_steps(self._job, wait))
             if earlier := (yield from wait_links_steps(self._job, wait)).get(1):
                 if earlier is State.SUCCEEDED:

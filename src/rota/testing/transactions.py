@@ -56,7 +56,7 @@ class StoreUnderTest(LazyStore):
     def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None:
         known = self._transactions.setdefault(transaction, _Transaction(transaction, running_loop()))
         known.ids.update(ids)
-        known.latest = ids[-1]
+        known.latest = ids[-1] if ids else known.latest
 
     def discarded(self, message: str) -> None:
         self.discards.append(message)
@@ -111,7 +111,7 @@ class StoreUnderTest(LazyStore):
 
     def _can_join(self, transaction: _Transaction) -> bool:
         """A driver may hide a commit, after which the store has the jobs and the connection a new transaction."""
-        if self.has_worker or not transaction.record.is_open():
+        if self.has_worker or not (transaction.latest and transaction.record.is_open()):
             return False
         return isinstance(store := super().open(), SqlStore) and not store.get([transaction.latest])
 

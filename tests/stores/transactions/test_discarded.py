@@ -31,7 +31,7 @@ Reports = Callable[[], list[str]]
 
 @pytest.fixture
 def reports(caplog: pytest.LogCaptureFixture) -> Reports:
-    return lambda: [record.getMessage() for record in caplog.records if (record.name, record.levelname) == ("rota", "ERROR")]
+    return lambda: [message for name, _, message in caplog.record_tuples if name == "rota" and "was discarded" in message]
 
 
 async def call(own: Own, method: str) -> None:
@@ -114,7 +114,7 @@ def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on: Any, report
 
 
 @pytest.mark.parametrize("in_savepoint", [False, True])
-@pytest.mark.parametrize("kind", ["psycopg", "async psycopg", "session", "async session"])
+@pytest.mark.parametrize("kind", ["psycopg", "async psycopg", "session", "async session", "asyncpg session"])
 @pytest.mark.slow(unless="False|^psycopg")
 def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Reports, kind: str, in_savepoint: bool) -> None:
     shop = postgres_shop
@@ -129,7 +129,7 @@ def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Report
             elif kind == "session":
                 db = stack.enter_context(Session(stack.enter_context(an_engine(shop.url))))
             else:
-                engine = await stack.enter_async_context(an_async_engine(shop.url, "psycopg"))
+                engine = await stack.enter_async_context(an_async_engine(shop.url, "asyncpg" if "pg" in kind else "psycopg"))
                 db = await stack.enter_async_context(AsyncSession(engine))
 
             async def done(result: Any) -> None:
@@ -149,6 +149,45 @@ def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Report
     asyncio.run(use())
     assert ["in a savepoint" in report for report in reports()] == ([] if in_savepoint else [True])
     assert shop.found() == ([], [1] if in_savepoint else [])
+
+
+@on_drivers("asyncpg", "asyncpg, from a pool")
+def test_asyncpg_reports_a_failed_block(shop: Shop, on: Any, caplog: pytest.LogCaptureFixture) -> None:
+    async def use(own: Own) -> None:
+        for name, error in ("kept", None), ("undone", Undone), ("lost", None):
+            with suppress(Undone):
+                async with own.transaction():
+                    await own.enqueue(shop.app.named(name).using(connection=own.connection), 1)
+                    with suppress(Exception):
+                        await own.run(f"select 1 / {int(name == 'kept')}")
+                    if error:
+                        raise error
+
+    on(use)
+    assert [(record.levelname, "(lost)" in record.message) for record in caplog.records] == [("ERROR", True)]
+
+
+@on_drivers("aiosqlite", "psycopg", "SQLAlchemy Session, sqlite3", "SQLAlchemy AsyncSession, asyncpg")
+def test_a_close_warns_of_messages_and_signals(shop: Shop, on: Any, caplog: pytest.LogCaptureFixture) -> None:
+    cart = shop.app.named("cart")
+    job = cart.using(key="open").post("item", "tea")
+
+    async def use(own: Own) -> None:
+        async def send(target: Any, method: str, *args: Any, **options: Any) -> None:
+            sent = getattr(target, method if own.blocking else f"a{method}")(*args, **options)
+            assert sent if own.blocking else await sent
+
+        await send(job, "signal", "kept", connection=own.connection)
+        await call(own, "commit")
+        await send(cart.using(key="open", connection=own.connection), "post", "item", "milk")
+        await send(job, "post", "note", "hurry", connection=own.connection)
+        await send(job, "signal", "paid", connection=own.connection)
+        await call(own, "close")
+
+    on(use)
+    assert [(record.levelname, record.message.partition(", sent at")[0]) for record in caplog.records] == [
+        ("WARNING", f"the {what} to job {job.id}") for what in ("message 'item'", "message 'note'", "signal 'paid'")
+    ]
 
 
 def test_a_failed_block_reports_only_its_own_jobs(postgres_shop: Shop, reports: Reports) -> None:

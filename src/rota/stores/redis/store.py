@@ -422,7 +422,7 @@ class RedisStore:
     def dialect(self) -> Dialect:
         raise NotSupported(
             f"jobs in {self.url} cannot join your transaction, which is in another database: enqueue after the commit, "
-            "record the jobs in a table of that database (an outbox), or use a store in that database"
+            "or in a task use @app.transaction. If that database is PostgreSQL or SQLite, you can keep the store in it"
         )
 
     def get(self, ids: Sequence[str]) -> list[JobRow]:

@@ -11,7 +11,7 @@ import asyncpg
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps, cache_key, if_needed
-from rota.stores.transactions.uncommitted import Uncommitted, open_transactions
+from rota.stores.transactions.uncommitted import Uncommitted, forget, observe, open_transactions, original
 
 T = TypeVar("T")
 
@@ -44,10 +44,10 @@ class AsyncpgConnection:
             raise dialect.meaning(error) from error
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
-        """Only for tests to join: asyncpg commits each statement, and its `transaction()` block commits or rolls back."""
-        if not (in_test and self.native.is_in_transaction()):
+        """A close is not followed: asyncpg commits each statement, and its `transaction()` block commits or rolls back."""
+        if not self.native.is_in_transaction():
             return None
-        connection = getattr(self.native, "_con", None) or self.native
+        observe(connection := getattr(self.native, "_con", None) or self.native, _Ending)
         return open_transactions.setdefault(connection, Uncommitted(ref(connection), lambda each: each.is_in_transaction()))
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -59,6 +59,23 @@ class AsyncpgConnection:
             return await aexecute_steps(steps, dialect, execute)
         except _ERRORS as error:
             raise dialect.meaning(error) from error
+
+
+class _Ending:
+    """Overrides for a connection. Its `transaction()` blocks end through `execute` too."""
+
+    async def execute(self, query: str, *args: Any, **options: Any) -> Any:
+        if (transaction := open_transactions.get(self)) is None:
+            return await original(self).execute(query, *args, **options)
+        status = None
+        try:
+            return (status := await original(self).execute(query, *args, **options))
+        finally:
+            if not transaction.is_open():
+                if status == "ROLLBACK" and query.lstrip()[:6].lower() == "commit":
+                    transaction.report_failed()
+                transaction.end(discarded=status == "ROLLBACK")
+                forget(self)
 
 
 @asynccontextmanager

@@ -30,10 +30,11 @@ def _at_risk(connection: object, cause: object) -> Iterator[Uncommitted | None]:
     if (transaction := open_transactions.pop(connection, None)) is None:
         yield None
         return
+    is_open = transaction.is_open()
     try:
-        yield transaction if transaction.is_open() and any(call.is_accident(cause) for call in transaction.calls) else None
+        yield transaction if is_open and any(call.is_accident(cause) for call in transaction.calls) else None
     finally:
-        transaction.end()
+        transaction.end(discarded=is_open)
 
 
 class Closing:
@@ -46,8 +47,8 @@ class Closing:
         forget(self)
 
     def rollback(self) -> None:
+        forget(self, discarded=True)
         original(self).rollback()
-        forget(self)
 
     def close(self) -> None:
         cause = close_cause()
@@ -74,8 +75,8 @@ class AsyncClosing:
         forget(self)
 
     async def rollback(self) -> None:
+        forget(self, discarded=True)
         await original(self).rollback()
-        forget(self)
 
     async def close(self) -> None:
         cause = close_cause()

@@ -12,7 +12,7 @@ from psycopg.rows import tuple_row
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
-from rota.stores.transactions.uncommitted import Uncommitted, forget, open_transactions, original
+from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions, original
 
 T = TypeVar("T")
 
@@ -106,8 +106,10 @@ class _Commands:
     def _exec_command(self, command: Any, *args: Any, **kwargs: Any) -> Any:
         """psycopg's private method, because no public one shows the commit of a `transaction()` block."""
         if isinstance(command, bytes) and (transaction := open_transactions.get(self)) is not None:
-            if command == b"COMMIT":
-                transaction.before_commit(self)
+            if command == b"COMMIT" and has_failed(self):
+                transaction.report_failed()
+            elif command == b"ROLLBACK":
+                forget(self, discarded=True)
             elif command.startswith(b"BEGIN"):  # a block or plain SQL has ended the previous transaction
                 forget(self)
         return original(self)._exec_command(command, *args, **kwargs)

@@ -13,7 +13,7 @@ from sqlalchemy.engine import NestedTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota.errors import ConfigError
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details
+from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
 from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 from rota.stores.transactions.uncommitted import (
@@ -21,6 +21,7 @@ from rota.stores.transactions.uncommitted import (
     Uncommitted,
     close_cause,
     forget,
+    has_failed,
     observe,
     open_transactions,
     original,
@@ -36,6 +37,7 @@ T = TypeVar("T")
 
 _NO_ACTIVE_TRANSACTION = "25P01"
 """The SQLSTATE that Postgres returns for a savepoint outside a transaction."""
+_IN_FAILED_TRANSACTION = "25P02"
 _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
 _async_close_cause: ContextVar[object] = ContextVar("rota_async_close_cause", default=DELIBERATE)
@@ -188,9 +190,10 @@ class _Ending:
 
     def commit(self) -> None:
         if not self._is_savepoint():  # releasing a savepoint of a failed transaction raises
-            if self.is_active and (transaction := open_transactions.get(self.connection)) is not None and transaction.is_open():
-                transaction.before_commit(self.connection.connection.driver_connection)
-            self._drop()
+            transaction = open_transactions.get(self.connection) if self.is_active else None
+            if transaction is not None and transaction.calls and transaction.is_open() and _has_failed(self.connection):
+                transaction.report_failed()
+            self._drop(is_commit=True)
         original(self).commit()
         if (transaction := open_transactions.get(self.connection)) is not None:
             outer = _observed_savepoint(self.connection)
@@ -209,7 +212,7 @@ class _Ending:
     def _is_savepoint(self) -> bool:
         return isinstance(self, NestedTransaction)
 
-    def _drop(self, cause: object = DELIBERATE) -> None:
+    def _drop(self, cause: object = DELIBERATE, *, is_commit: bool = False) -> None:
         """Forget the jobs of this transaction or savepoint."""
         if not self.is_active or (transaction := open_transactions.get(self.connection)) is None:
             return
@@ -217,7 +220,7 @@ class _Ending:
         if (lost := [call for call in own if call.is_accident(cause)]) and transaction.is_open():
             report(lost)
         if not self._is_savepoint():
-            forget(self.connection)
+            forget(self.connection, discarded=not is_commit)
             return
         for call in own:
             transaction.calls.remove(call)
@@ -252,6 +255,21 @@ def _driver_in_transaction(connection: Connection) -> bool:
     if connection.dialect.name == "sqlite":
         return bool(raw.in_transaction)
     return _reports_idle(raw) is not True
+
+
+def _has_failed(connection: Connection) -> bool:
+    """Return whether Postgres would turn a commit into a rollback. With asyncpg and pg8000 that takes a round trip."""
+    if connection.dialect.name != "postgresql":
+        return False
+    if (failed := has_failed(connection.connection.driver_connection)) is not None:
+        return failed
+    try:
+        connection.exec_driver_sql("select 1", execution_options=_NO_STREAMING)
+    except DBAPIError as error:
+        if postgres_state(error) != _IN_FAILED_TRANSACTION:
+            raise
+        return True
+    return False
 
 
 def _bound_system(session: Session) -> str:

@@ -15,8 +15,8 @@ from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 
 T = TypeVar("T")
 
-_ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|rollback)\b", re.IGNORECASE | re.DOTALL).match
-"""Matches a statement that ends a transaction or, with its group, a savepoint."""
+_ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|(rollback))\b", re.IGNORECASE | re.DOTALL).match
+"""Matches a statement that ends a transaction or, with its first group, a savepoint."""
 
 
 class SqliteConnection:
@@ -86,7 +86,7 @@ class _Trace:
             if found[1]:  # it may have committed or discarded any of the jobs
                 self._transaction.calls.clear()
             else:
-                self._transaction.end()
+                self._transaction.end(discarded=bool(found[2]))
 
     def _closed(self, key: int) -> None:
         _traces.pop(key, None)

@@ -1,8 +1,8 @@
-"""Follows the jobs in a caller's transaction, and reports those that its end discards by accident.
+"""Follows the jobs, messages and signals in a caller's transaction, and reports those that its end discards by accident.
 
-An accident is an end with no commit, no explicit rollback and no exception since the enqueue, or the commit of a failed
-transaction. No driver has an event that tells a rollback from a close, so `observe` overrides those methods, on the objects
-that carry jobs and on no others.
+An accident is the commit of a failed transaction, or an end with no commit, no explicit rollback and no exception in flight.
+The latter gets only a warning, because an exception that was handled earlier leaves no trace. No driver has an event that tells
+a rollback from a close, so `observe` overrides those methods, on the objects that carry jobs and on no others.
 """
 
 from __future__ import annotations
@@ -26,13 +26,16 @@ _MAX_CALLS = 100
 """The number of a transaction's latest enqueues that are remembered."""
 _LIBRARIES = frozenset({"rota", "asyncio", "contextlib", "asgiref", "concurrent", "threading"})
 """The packages whose frames lie between an insert and the line that enqueued."""
-_NO_COMMIT = "its transaction ended without a commit: commit after the enqueue, or call rollback() if you mean to discard it"
+_NO_COMMIT = "its transaction ended without a commit: commit after that call, or call rollback() if you mean to discard it"
 _FAILED = (
     "a statement in its transaction failed, so PostgreSQL turned the commit into a rollback: run a statement whose error you "
     "catch in a savepoint, such as session.begin_nested() or connection.transaction()"
 )
 _IN_ERROR = 3
 """libpq's status of a failed transaction."""
+
+Stored = tuple[str, str | None, int]
+"""A job's id, with the name and the number of a link if it stands for that."""
 
 DELIBERATE = object()
 """The cause of a close that is meant to discard every job."""
@@ -61,12 +64,15 @@ class Observer(Protocol):
 
 
 @dataclass(slots=True)
-class Enqueue:
-    """One call that added jobs to a transaction."""
+class Write:
+    """One call that added jobs, a message or a signal to a transaction."""
 
-    task: str
+    subject: str
+    """The jobs' task, or a description of the message or signal."""
     id: str
-    """The id of its first job."""
+    """The id of the first job, or of the recipient."""
+    link: str | None
+    """The stored name of the message or signal."""
     line: str
     dialect: Dialect
     observer: Observer | None
@@ -78,17 +84,24 @@ class Enqueue:
         """Return whether a close with this `close_cause` discards the jobs by accident."""
         return cause is None or cause in self.handling
 
+    def __str__(self) -> str:
+        if self.link is None:
+            return f"job {self.id} ({self.subject}), enqueued at {self.line},"
+        return f"{self.subject} to job {self.id}, sent at {self.line},"
+
 
 class Uncommitted:
-    """The enqueues of one transaction."""
+    """Rota's writes in one transaction."""
 
     def __init__(self, connection: Callable[[], Any], is_open: Callable[[Any], bool]) -> None:
         self.connection = connection
         """Returns the connection, or `None` once it has been collected."""
-        self.calls: deque[Enqueue] = deque(maxlen=_MAX_CALLS)
+        self.calls: deque[Write] = deque(maxlen=_MAX_CALLS)
         self.savepoint: object = None
         """Identifies the savepoint to which the next enqueue belongs."""
         self.ended = False
+        self.is_discarded = False
+        """Whether it is known to have ended with a rollback or a close."""
         self._is_open = is_open
         self._pid = os.getpid()
 
@@ -101,13 +114,23 @@ class Uncommitted:
         return False
 
     def add(self, task: str, ids: Sequence[str], dialect: Dialect, observer: Observer | None) -> None:
-        self.calls.append(Enqueue(task, ids[0], _calling_line(), dialect, observer, self.savepoint, _handled_exceptions()))
-        if "flask" in sys.modules:
-            _watch_flask()
+        self._add(task, ids[0], None, dialect, observer)
         if observer is not None:
             observer.enqueued(self, ids)
 
-    def end(self) -> None:
+    def add_link(self, subject: str, job: str, link: str, dialect: Dialect, observer: Observer | None) -> None:
+        """Note a message or a signal."""
+        self._add(subject, job, link, dialect, observer)
+        if observer is not None:
+            observer.enqueued(self, ())
+
+    def _add(self, subject: str, id: str, link: str | None, dialect: Dialect, observer: Observer | None) -> None:
+        self.calls.append(Write(subject, id, link, _calling_line(), dialect, observer, self.savepoint, _handled_exceptions()))
+        if "flask" in sys.modules:
+            _watch_flask()
+
+    def end(self, *, discarded: bool = False) -> None:
+        self.is_discarded |= discarded and not self.ended
         self.ended = True
         self.calls.clear()
 
@@ -120,36 +143,46 @@ class Uncommitted:
         """Report the jobs that `cause` does not excuse, because the connection is gone."""
         if self._pid == os.getpid():  # a forked child ends none of its parent's transactions
             report(call for call in self.calls if call.is_accident(cause))
-        self.end()
+        self.end(discarded=True)
 
-    def visible_steps(self) -> Steps[set[str]]:
-        """Return the ids of the remembered jobs that the connection sees."""
-        return {row[0] for row in (yield "get", {"ids": [call.id for call in self.calls]})}
+    def visible_steps(self) -> Steps[set[Stored]]:
+        """Return which of the remembered jobs the connection sees, and which links with the remembered names."""
+        ids = [call.id for call in self.calls if call.link is None]
+        seen: set[Stored] = {(row[0], None, 0) for row in (yield "get", {"ids": ids})}
+        for job, link in {(call.id, call.link) for call in self.calls if call.link is not None}:
+            seen.update((job, link, n) for n, _ in (yield "wait_links", {"job_id": job, "name": link}))
+        return seen
 
-    def report_among(self, ids: set[str], cause: object) -> None:
-        report(call for call in self.calls if call.id in ids and call.is_accident(cause))
+    def report_among(self, discarded: set[Stored], cause: object) -> None:
+        names = {(job, link) for job, link, _ in discarded}
+        report(call for call in self.calls if (call.id, call.link) in names and call.is_accident(cause))
 
-    def before_commit(self, driver_connection: object) -> None:
-        """Report all jobs if the transaction has failed. Only psycopg and psycopg2 show that without a round trip."""
-        if getattr(getattr(driver_connection, "info", None), "transaction_status", None) == _IN_ERROR:
-            report(self.calls, _FAILED)
+    def report_failed(self) -> None:
+        """Report all writes, because the commit is that of a failed transaction."""
+        report(self.calls, _FAILED, logging.ERROR)
 
 
 open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
 """By connection. Its pool, its driver or the garbage collector may end a transaction unnoticed."""
 
 
-def forget(connection: object) -> None:
-    """Stop following the connection's transaction, which has ended."""
+def forget(connection: object, *, discarded: bool = False) -> None:
+    """Stop following the connection's transaction, which has ended or is about to be `discarded`."""
     if (transaction := open_transactions.pop(connection, None)) is not None:
-        transaction.end()
+        transaction.end(discarded=discarded and transaction.is_open())
 
 
-def report(calls: Iterable[Enqueue], reason: str = _NO_COMMIT) -> None:
-    """Log an error for each line whose jobs were discarded."""
-    for call in {(call.task, call.line): call for call in calls}.values():
-        message = f"job {call.id} ({call.task}), enqueued at {call.line}, was discarded because {reason}"
-        log.error("%s", message)
+def has_failed(driver_connection: object) -> bool | None:
+    """Return whether a Postgres transaction has failed, or `None` if the driver does not show that."""
+    status = getattr(getattr(driver_connection, "info", None), "transaction_status", None)
+    return None if status is None else bool(status == _IN_ERROR)
+
+
+def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = logging.WARNING) -> None:
+    """Log each line whose writes were discarded."""
+    for call in {(call.subject, call.line): call for call in calls}.values():
+        message = f"{call} was discarded because {reason}"
+        log.log(level, "%s", message)
         if call.observer is not None:
             call.observer.discarded(message)
 
