@@ -1,4 +1,4 @@
-"""The Rota app, its resources and its task."""
+"""The Rota app, its resources, its transaction and its task."""
 
 import os
 from collections.abc import AsyncIterator
@@ -29,9 +29,9 @@ def http() -> httpx.AsyncClient:
     return httpx.AsyncClient(timeout=10)
 
 
-@app.resource(per="job")
+@app.transaction
 async def db() -> AsyncIterator[AsyncSession]:
-    async with Session.begin() as session:  # commits when the task returns
+    async with Session.begin() as session:  # commits with the job's success
         yield session
 
 

@@ -57,7 +57,7 @@ from rota.tasks.map_results import AsyncMapResults, MapResults
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import outputs
 from rota.tasks.parents import Parent
-from rota.tasks.resources import Resource
+from rota.tasks.resources import Resource, Transaction
 from rota.tasks.saved_steps import Step
 from rota.tasks.steps import BoundSteps
 from rota.tasks.streams import StreamItem
@@ -118,6 +118,7 @@ __all__ = [
     "StreamItem",
     "Task",
     "TaskDefaults",
+    "Transaction",
     "Transition",
     "WaitTimeout",
     "Waiting",

@@ -21,6 +21,7 @@ TOUCHES_NOTHING = {
         "within",
         "together",
         "resource",
+        "transaction",
         "beside",
         "lifespan",
         "include",

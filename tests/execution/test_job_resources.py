@@ -329,7 +329,7 @@ def test_the_errors_of_hooks_are_kept_with_the_job(app, job_logs, caplog):
         eventually(lambda: len(warnings_of(app, job)) == 2)
     around, success = warnings_of(app, job)
     assert "commit raised OSError (see the log), which does not change the job's outcome" in around
-    assert 'per="job"' in around
+    assert "@app.transaction" in around
     assert "<lambda> raised ZeroDivisionError" in success
     text = "\n".join(line.text for line in job.logs())
     assert (text.count("OSError: no commit"), text.count("ZeroDivisionError: division")) == (1, 1)

@@ -24,6 +24,11 @@ async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
     return await SerialThread(name).run(call)
 
 
+async def call_blocking(call: Callable[[], T], *, in_place: bool) -> T:
+    """Make a blocking call in a new thread, or `in_place`, without yielding."""
+    return call() if in_place else await in_new_thread(call)
+
+
 class SerialThread:
     """Runs the blocking calls of coroutines one after another, in one thread that lasts while there are any."""
 

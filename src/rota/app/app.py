@@ -75,7 +75,7 @@ from rota.tasks.named_task import NamedTask
 from rota.tasks.names import is_second_import, name_conflict, name_of
 from rota.tasks.origin import current_origin, declaration_watchers
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.resources import Per, Resource, ResourceDecorator
+from rota.tasks.resources import Per, Resource, ResourceDecorator, Transaction
 from rota.tasks.runtime import Runtime, run_lending_loop
 from rota.tasks.schedules import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
@@ -543,7 +543,7 @@ class Rota:
         """Run each attempt, and each `on_success` and `on_failure` hook, inside `with context():` or `async with context():`.
 
         For Flask, pass the application's `app_context`. It nests with `around` hooks in the order of registration, but is not
-        optional like them: an error on entering or leaving it fails the attempt. For a database session, prefer a `resource`.
+        optional like them: an error on entering or leaving it fails the attempt. For a database session, use `transaction`.
         """
         module = sys._getframe(1).f_globals.get("__name__", __name__)
         self._add_hook(wrapping_hook(context, module))
@@ -629,7 +629,8 @@ class Rota:
         it, and an error fails that attempt.
 
         With `per="job"`, it opens at its first use in an attempt, and closes before the outcome is recorded. It sees the task's
-        exception at its `yield`, and its own errors fail the attempt. One that a step opens closes with that step.
+        exception at its `yield`, and its own errors fail the attempt. One that a step opens closes with that step. For a
+        database session, use `transaction`.
 
         >>> from rota import Rota
         >>> app = Rota("memory://")
@@ -654,6 +655,43 @@ class Rota:
         if per == "process":
             self._add_resource(resource)
         return resource
+
+    @overload
+    def transaction(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Transaction[T]: ...
+    @overload
+    def transaction(self, function: Callable[[], AbstractContextManager[T]], /) -> Transaction[T]: ...
+    @overload
+    def transaction(self, function: Callable[[], AsyncIterator[T]], /) -> Transaction[T]: ...
+    @overload
+    def transaction(self, function: Callable[[], Iterator[T]], /) -> Transaction[T]: ...
+    def transaction(self, function: Callable[[], Any], /) -> Transaction[Any]:
+        """Declare a database transaction. Tasks call `get()` or `await aget()` on the returned `Transaction` to open it.
+
+        The function yields a connection or session, commits after the `yield`, and rolls back on an exception; sync or async.
+        Each task run, step and call of a batch has its own transaction. Its writes, the jobs, messages and signals that it
+        sends while that is open, and the record that it is done commit together.
+
+        If the store is in another database, what the work sends is stored after the commit, and a crash repeats the work.
+
+        >>> import sqlite3
+        >>> from contextlib import closing
+        >>> from rota import Rota
+        >>> app = Rota("sqlite:///shop.db")
+        >>> @app.transaction
+        ... def db():
+        ...     with closing(sqlite3.connect("shop.db")) as connection, connection:
+        ...         yield connection
+        >>> @app.task
+        ... def pay(order: int) -> None:
+        ...     db.get().execute("create table if not exists payments (order_id integer)")
+        ...     db.get().execute("insert into payments values (?)", (order,))
+        >>> job = pay.enqueue(7)
+        >>> _ = app.drain()
+        >>> job.refresh().status
+        <State.SUCCEEDED: 'succeeded'>
+        >>> app.close()
+        """
+        return Transaction(function, self.runtime.value_of)
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> Event | None:
         """Claim one due job and run it in the caller. Return the resulting `Event`, or `None` if no job is due.

@@ -54,6 +54,7 @@ class Blueprint(Includable):
         self.on_success = collector.on_success
         self.on_failure = collector.on_failure
         self.resource = collector.resource
+        self.transaction = collector.transaction
         self._declarations: list[Callable[[Rota], None]] = []
         self._apps: WeakKeyDictionary[Rota, int] = WeakKeyDictionary()
         """How many of the declarations each app has, the latest app last."""

@@ -22,7 +22,7 @@ from rota.app.defaults import TaskDefaults
 from rota.app.eager_keys import EagerKeys
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
-from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResultError
+from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResourceError, ResultError
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
 from rota.model.lasting_keys import NO_TASK
 from rota.model.logs import LogRow
@@ -34,7 +34,8 @@ from rota.stores.base.extended import KeyStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.chunks import has_options
-from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
+from rota.stores.transactions.adapter import Deferring
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
@@ -42,8 +43,9 @@ from rota.tasks.current_job import running_job
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks import AnyHook, When, checked_hook
-from rota.tasks.job import Job, in_transaction, not_found, of_task, result_of
+from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
 from rota.tasks.parents import Parent
+from rota.tasks.resource_scope import current_scope
 from rota.tasks.runtime import run_lending_loop
 from rota.tasks.schedules import Entry, warn_of_misleading_step
 
@@ -150,7 +152,8 @@ class Client:
         if self.app.eager:
             if connection is not None:
                 sync_adapter(connection, "enqueue")
-            return self._enqueue_eagerly(jobs)
+            jobs = list(jobs)
+            return self._run_after_commit(connection, jobs, partial(self._enqueue_eagerly, jobs))
         self._check_not_inserting()
         if isinstance(jobs, list):  # otherwise it is the caller's generator
             return self._handles(self._insert(jobs, connection), connection)
@@ -187,11 +190,24 @@ class Client:
 
     async def ainsert_now(self, jobs: Iterable[NewJob], connection: object, may_wait: bool = True) -> list[Job[Any]]:
         """Async version of `insert_now`. `may_wait` says whether another transaction can block the insert."""
-        if connection is not None:
+        if not needs_thread(connection):
             return await self._aenqueue_on_connection(jobs, connection)
         if self.app.eager:
-            return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
-        return await self.batcher.run(lambda: self.insert_now(jobs, None), may_wait=may_wait)
+            return await run_lending_loop(lambda: self.insert_now(jobs, connection))
+        return await self.batcher.run(lambda: self.insert_now(jobs, connection), may_wait=may_wait)
+
+    def _run_after_commit(self, connection: object, jobs: list[NewJob], run: Callable[[], list[Job[Any]]]) -> list[Job[Any]]:
+        """Run eager jobs now or, if they are sent in an `@app.transaction`, after its commit."""
+        if not isinstance(connection, Deferring):
+            return run()
+        handles = in_transaction([Job(self, job.id) for job in jobs])
+
+        def run_and_adopt() -> None:
+            for handle, job in zip(handles, run(), strict=False):
+                adopt(handle, job)
+
+        connection.after_commit(run_and_adopt)
+        return handles
 
     def schedule(
         self, when: str | Timing, job: NewJob, *, repeated: bool = False, job_for: Callable[[Any], NewJob] | None = None
@@ -241,7 +257,15 @@ class Client:
         return await self._defaults.aget(name, self._connection_or_scope(connection))
 
     def _connection_or_scope(self, connection: object) -> object:
-        return scope.connection if connection is None and (scope := ConnectionScope.of(self)) is not None else connection
+        if connection is None and (scope := ConnectionScope.of(self)) is not None:
+            connection = scope.connection
+        if (work := current_scope()) is None:
+            return connection
+        if work.transaction is not None:
+            return work.transaction.connection_for(self.app, connection)
+        if connection is None:
+            work.meets("an enqueue")
+        return connection
 
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
         return await self.batcher.run(call, may_wait=may_wait)
@@ -280,21 +304,30 @@ class Client:
         return step_scopes.StepScope(self.app, Together.of(self), around, required=required, is_async=is_async)
 
     def _step_connection(self) -> object:
-        return self._connection_or_scope(None)
+        return None if (scope := ConnectionScope.of(self)) is None else scope.connection
 
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
         """Read jobs. Unless `committed` is set, a subclass may include those of the caller's open transaction."""
         known = [id for id in ids if is_id(id)]
         if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
             raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
-        if (test := self.test_transactions) is None:
-            return self.app.store.get(known) if known else []
-        test.join_for(known)
+        self._join_test(known)
         found = self.app.store.get(known) if known else []
-        for row in found:
-            if committed and not row.state.final and test.has(row.id):
-                raise JobNotFound(f"job {row.id} is not committed yet, so no worker can see it: run it with drain()")
+        for row in found if committed else ():
+            if not row.state.final:
+                self._check_can_end(row.id)
         return found
+
+    def _check_can_end(self, id: str) -> None:
+        """Raise if the caller's own transaction keeps this unfinished job from ending."""
+        work = current_scope()
+        if work is not None and (transaction := work.transaction) is not None and transaction.blocks(self.app):
+            raise ResourceError(
+                f"job {id} cannot finish while {transaction.name} is open, because that has the SQLite file's write lock: wait "
+                "before you open the transaction, or use gather"
+            )
+        if (test := self.test_transactions) is not None and test.has(id):
+            raise JobNotFound(f"job {id} is not committed yet, so no worker can see it: run it with drain()")
 
     def _join_test(self, ids: Sequence[str]) -> None:
         if self.test_transactions is not None:
@@ -423,13 +456,15 @@ class Client:
             awaited.refuse_await()
         self._check_not_inserting()
         with self._posting(job, message, id_until, connection) as (post, handle):
-            return handle(self._post_eagerly(post) if self.app.eager else post.send())
+            return handle(self._post_eagerly(post, connection) if self.app.eager else post.send())
 
     async def apost_to_key(
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Job[Any] | None:
         with self._posting(job, message, id_until, connection) as (post, handle):
-            return handle(await (run_lending_loop(partial(self._post_eagerly, post)) if self.app.eager else post.asend()))
+            return handle(
+                await (run_lending_loop(partial(self._post_eagerly, post, connection)) if self.app.eager else post.asend())
+            )
 
     @contextmanager
     def _posting(
@@ -450,7 +485,7 @@ class Client:
             job = job if hooked is None else hooked.stamp(job)
             yield messages.PostToKey(self, job, message, id_until, connection), handle
 
-    def _post_eagerly(self, post: messages.PostToKey) -> Job[Any] | None:
+    def _post_eagerly(self, post: messages.PostToKey, connection: object) -> Job[Any] | None:
         """Run a job that has this one message."""
         envelope, now = post.envelope, self.app.now() or machine_now()
 
@@ -458,10 +493,13 @@ class Client:
             with self.eager_workflows.delivering(envelope, now):
                 return self._enqueue_eagerly([envelope.job])[0]
 
-        if envelope.id_key is None:
-            return run()
-        job = self._eager_keys.run_once(replace(envelope.job, task=NO_TASK, key=envelope.id_key, key_for=post.id_for), now, run)
-        return None if job.existed else job
+        def run_once() -> list[Job[Any]]:
+            if envelope.id_key is None:
+                return [run()]
+            marker = replace(envelope.job, task=NO_TASK, key=envelope.id_key, key_for=post.id_for)
+            return [] if (job := self._eager_keys.run_once(marker, now, run)).existed else [job]
+
+        return next(iter(self._run_after_commit(self.joined_connection(connection), [envelope.job], run_once)), None)
 
     def waiting(self, id: str) -> Waiting | None:
         if not is_id(id):

@@ -26,7 +26,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.fallback import check_options, extended
 from rota.stores.sql import envelopes
 from rota.stores.sql.messages import post_steps
-from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import remember
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -53,8 +53,8 @@ class Post:
         adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
-                posted = run_steps(store, adapter, self._steps(adapter.system))
-                return self._joined(posted, store, adapter.follow(in_test=self._in_test))
+                result = run_steps(store, adapter, self._steps(adapter.system))
+                return self._joined(result, store, adapter.follow(in_test=self._in_test))
         except (WrongDatabase, NotSupported):
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
@@ -70,8 +70,8 @@ class Post:
 
     async def asend(self) -> bool:
         client = self._client
-        if self._connection is None:
-            return await client.in_thread(self._send_alone, may_wait=True)
+        if needs_thread(self._connection):
+            return await client.in_thread(self.send, may_wait=True)
         adapter = async_adapter(self._connection, "post")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
@@ -133,8 +133,8 @@ class PostToKey:
 
     async def asend(self) -> Inserted | None:
         client = self._client
-        if self._connection is None:
-            return await client.in_thread(self._send_alone, may_wait=True)
+        if needs_thread(self._connection):
+            return await client.in_thread(self.send, may_wait=True)
         adapter = async_adapter(self._connection, "post")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         self._check(store)

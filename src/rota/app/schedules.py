@@ -22,7 +22,15 @@ from rota.rules.schedule_options import INHERITABLE, all_except
 from rota.rules.schedules import Timing
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules import change_steps
-from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, check_known, run_steps, sync_adapter
+from rota.stores.transactions import (
+    WrongDatabase,
+    arun_steps,
+    async_adapter,
+    check_known,
+    needs_thread,
+    run_steps,
+    sync_adapter,
+)
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.stored_schedules import TaskOptions
 
@@ -118,8 +126,8 @@ class ScheduleEdit:
 
     async def aapply(self) -> bool:
         client = self._client
-        if self._connection is None:
-            return await client.in_thread(self._apply_alone, may_wait=True)
+        if needs_thread(self._connection):
+            return await client.in_thread(self.apply, may_wait=True)
         adapter = async_adapter(self._connection, self._method)
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):

@@ -18,7 +18,7 @@ from rota.stores.base import Store, WorkflowStore
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
 from rota.stores.sql.signals import early_bytes_steps, signal_steps, wait_links_steps
-from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
 from rota.stores.transactions.enqueue import DeferredInsert
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -85,8 +85,8 @@ class Signal:
 
     async def asend(self) -> bool:
         client = self._client
-        if self._connection is None:
-            return await client.in_thread(self._send_alone, may_wait=True)
+        if needs_thread(self._connection):
+            return await client.in_thread(self.send, may_wait=True)
         adapter = async_adapter(self._connection, "signal")
         store = await client.in_thread(client.app.lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
@@ -156,9 +156,9 @@ class DeferredSignal:
         """If one of them finds the job's key taken, the job that holds it is meant."""
 
     def __call__(self) -> None:
-        send, self._send = self._send, None  # a test can call it more than once
         try:
-            if send is not None:
-                send(next((each.stored[self._job] for each in self._inserts if self._job in each.stored), self._job))
+            if self._send is not None:
+                self._send(next((each.stored[self._job] for each in self._inserts if self._job in each.stored), self._job))
         except (JobNotFound, MoveRefused, PayloadTooLarge) as error:  # raising would make Django skip the later callbacks
             log.warning("the transaction committed, but its signal or message was not sent: %s", error)
+        self._send = None  # a test can call it more than once

@@ -9,7 +9,7 @@ import time
 from _thread import RLock
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum, auto
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
@@ -24,6 +24,7 @@ from rota.execution.logs.capture import AttemptLog
 from rota.execution.rates import NO_UNITS, Reservation, Units, check_spendable
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
+from rota.execution.steps.legacy_resources import ResourceGuess
 from rota.execution.success import OwnCompletion, success_within
 from rota.execution.versions import pin
 from rota.model import (
@@ -34,6 +35,7 @@ from rota.model import (
     Link,
     Outcome,
     Permits,
+    Succeeded,
 )
 from rota.model.control import Abandon
 from rota.model.workflows import version_link
@@ -41,10 +43,14 @@ from rota.rules.batches import is_last_retry, shared_outcome
 from rota.rules.options import timeout_in
 from rota.rules.outcomes import Raised
 from rota.rules.versions import is_newer, newer_job_outcome
-from rota.stores.base import WorkflowStore
+from rota.stores.base import Store, WorkflowStore
 from rota.tasks.events import Event, log_event
 from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.task import Task
+from rota.tasks.work import Work
+
+if TYPE_CHECKING:
+    from rota.stores.transactions.uncommitted import Observer
 
 log = logging.getLogger("rota")
 _attempts_lock = threading.Lock()
@@ -521,7 +527,7 @@ class Attempt:
 
     @property
     def finishing(self) -> bool:
-        """Whether the task has called `finish_within`."""
+        """Whether the job's success may be in the task's transaction."""
         return self.completion is not None
 
     @property
@@ -533,9 +539,12 @@ class Attempt:
     def result(self) -> str | None:
         return None if self.completion is None else self.completion.result
 
-    def note_completion(self, result: str | None) -> None:
-        with self._lock:
-            self.completion = OwnCompletion(result, self.finished)
+    def note_completion(self, results: Mapping[str, str | None]) -> None:
+        """`results` are by job id, for this attempt and the other items of its batch."""
+        for each in (self, *self.others):
+            if each.job.id in results:
+                with each._lock:
+                    each.completion = OwnCompletion(results[each.job.id], each.finished)
 
     def confirm_finished(self) -> None:
         """Note that the store has committed the completion of `finish_within`."""
@@ -605,8 +614,18 @@ class Attempt:
     def resources(self) -> ResourceScope:
         with _attempts_lock:
             if self.resource_scope is None:
-                self.resource_scope = ResourceScope(self, blocking=not self.task.is_coroutine)
+                work = Work(self, ResourceGuess, self._before_transaction)
+                self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
             return self.resource_scope
+
+    def transaction_store(self) -> tuple[Store | None, Observer | None]:
+        """See `rota.tasks.work.Owner`."""
+        client = self.task.client
+        return None if client.app.eager else client.app.store, client.test_transactions
+
+    def _before_transaction(self) -> None:
+        if self.step_run is not None:
+            self.step_run.before_transaction()
 
     def forbids_commit(self) -> BaseException | None:
         """Return the error that resources see if the task has gone on after its attempt. `finish_within` has its own fence."""
@@ -674,26 +693,30 @@ class Attempt:
         await self.task.client.afinish_within(connection, self.worker, *self._finishing(result))
 
     def _finishing(self, result: object) -> tuple[Completion, str | None, list[Link]]:
-        """Return the completion to store, the job's progress, and the emitted items that may not be stored yet.
+        self._check_not_batch("finish_within")
+        self.check_not_halted()
+        if self.step_run is not None or (self.task.strict_steps and self.may_have_steps):
+            self.steps().check_nothing_skipped()
+        [completion], items = self.completions({self: success_within(self.task, self.job, result)})
+        return completion, self.progress, items
+
+    def completions(self, successes: Mapping[Attempt, Succeeded]) -> tuple[list[Completion], list[Link]]:
+        """Return the completions to store in a transaction, this one's first, and the emitted items that may not be stored yet.
 
         This sets `finishing` and then checks `ended`. A thread that abandons the attempt sets `ended` and then checks
         `finishing`, so at least one of the two sees the other. `stop_clock` cannot take the lock: a task's fork calls it too,
         and may have copied the lock while it was held.
         """
-        self._check_not_batch("finish_within")
-        self.check_not_halted()
-        if self.step_run is not None or (self.task.strict_steps and self.may_have_steps):
-            self.steps().check_nothing_skipped()
-        success = success_within(self.task, self.job, result)
-        self.note_completion(self.result)
+        self.note_completion({each.job.id: each.result for each in successes})
         if self.ended is not None:
             raise LeaseLost(
                 f"cannot complete job {self.job.id} ({self.job.task}): this attempt has already ended; "
                 "roll back your transaction"
             )
-        self.note_completion(success.result)
-        items = [] if self.step_run is None else self.step_run.streams.unwritten()
-        return Completion(self.job.id, self.job.claim, success, self.took, places=self.permits), self.progress, items
+        self.note_completion({each.job.id: success.result for each, success in successes.items()})
+        ordered = sorted(successes.items(), key=lambda pair: pair[0] is not self)
+        completions = [Completion(each.job.id, each.job.claim, end, self.took, places=each.permits) for each, end in ordered]
+        return completions, [] if self.step_run is None else self.step_run.streams.unwritten()
 
 
 def begin_waiting(attempts: Iterable[Attempt]) -> None:

@@ -26,6 +26,8 @@ class BatchCall(Generic[A]):
         """What all items cost together, by limit name."""
         self.passed: list[A] = []
         """The items in the function's list, in the order in which they were enqueued."""
+        self.is_rolled_back = False
+        """Whether its transaction was rolled back for an item that failed."""
         self.values: list[object] = []
         self.argument: list[object] = []
         """The function's copy of `values`, which it may change."""

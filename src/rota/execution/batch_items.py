@@ -18,7 +18,7 @@ from rota.model import (
     Outcome,
 )
 from rota.model.control import Abandon, find_job_control
-from rota.rules.batches import is_reordered
+from rota.rules.batches import ROLLED_BACK, is_reordered
 from rota.rules.outcomes import Raised
 
 
@@ -54,21 +54,34 @@ def check_results(call: BatchCall[Attempt], value: Any) -> None:
     )
 
 
+def has_failed_item(call: BatchCall[Attempt], value: Any) -> bool:
+    """Return whether the results that `check_results` has accepted fail any item."""
+    return value is not None and any(_error_in(call.first, own) is not None for own in value)
+
+
+def _error_in(item: Attempt, own: object) -> BaseException | None:
+    try:
+        check_awaited(item.task, own)
+        error = own() if isinstance(own, type) and issubclass(own, BaseException) else own
+    except Exception as raised:  # noqa: BLE001
+        return raised
+    return error if isinstance(error, BaseException) else None
+
+
 def settle_results(call: BatchCall[Attempt], value: Any) -> Outcome:
     """Give each item the outcome for its part of the returned value, and return that of the first job."""
     jitter = random.random()  # noqa: S311  # the same for all, so that retried items are due together
-    outcomes = {}
+    outcomes: dict[str, Outcome] = {}
     for item, own in zip(call.passed, [None] * len(call.passed) if value is None else value, strict=True):
-        try:
-            check_awaited(item.task, own)
-            error = own() if isinstance(own, type) and issubclass(own, BaseException) else own
-        except Exception as raised:  # noqa: BLE001
-            error = raised
-        if isinstance(error, BaseException):
+        if (error := _error_in(item, own)) is not None:
             error = find_job_control(error) or error
             outcomes[item.job.id] = outcome_of(item, Raised(error, failure_of(error)), jitter)
+        elif call.is_rolled_back:
+            outcomes[item.job.id] = ROLLED_BACK
+        elif item.task.keep_result:
+            outcomes[item.job.id] = success_with(item.task, item.job, own, log_failure=not item.finishing)
         else:
-            outcomes[item.job.id] = success_with(item.task, item.job, own) if item.task.keep_result else SUCCEEDED
+            outcomes[item.job.id] = SUCCEEDED
     call.outcomes.update(outcomes)
     call.first.stop_clock()
     return outcomes[call.first.job.id]

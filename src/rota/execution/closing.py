@@ -1,9 +1,35 @@
-"""Decides whether an attempt's per-job resources and `wrap_jobs` contexts commit when they close."""
+"""Decides whether an attempt's transaction, per-job resources and `wrap_jobs` contexts commit when they close."""
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
+from rota._utils.lazy_modules import LazyModule
+from rota.errors import ResourceError
 from rota.execution.attempt import Attempt
+from rota.execution.batch_items import has_failed_item
 from rota.model.control import is_continue, is_wait
+
+if TYPE_CHECKING:
+    from rota.execution import transactions
+else:
+    transactions = LazyModule("rota.execution.transactions")
+
+
+async def close_after_return(attempt: Attempt, value: object, *, last: bool = True) -> BaseException | None:
+    """Like `close_resources`, for a task function that has returned. Its transaction commits with the job's success."""
+    if (scope := attempt.resource_scope) is None:
+        return None
+    if (call := attempt.batch) is not None and scope.opened and has_failed_item(call, value):
+        scope.meets("a failed item")
+        if scope.in_transaction:
+            call.is_rolled_back = True
+            return await close_resources(attempt, ResourceError("an item of the batch has failed"), last=last)
+    elif scope.in_transaction:
+        if (veto := attempt.forbids_commit()) is not None:
+            return await close_resources(attempt, veto, last=last) or veto
+        scope.record = transactions.JobRecord(attempt, value)
+    return await close_resources(attempt, None, last=last)
 
 
 async def close_resources(attempt: Attempt, error: BaseException | None, *, last: bool = True) -> BaseException | None:
@@ -11,7 +37,7 @@ async def close_resources(attempt: Attempt, error: BaseException | None, *, last
     if (scope := attempt.resource_scope) is None:
         return None
     had_any = bool(scope.opened)
-    if error is None or is_wait(error) or is_continue(error):
+    if error is None or (not scope.in_transaction and (is_wait(error) or is_continue(error))):
         error = attempt.forbids_commit()
     if (failure := await scope.close(error, last=last)) is not None:
         fail_in_closing(attempt, failure)

@@ -21,7 +21,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.awaitables import check_awaited
 from rota.execution.batch_call import BatchCall
 from rota.execution.batch_items import arguments_of, check_results, settle_results
-from rota.execution.closing import close_resources
+from rota.execution.closing import close_after_return, close_resources
 from rota.execution.hooks.before import acall_wrapped, call_wrapped
 from rota.execution.inputs import filled_arguments
 from rota.execution.outcomes import classify_error, conclude, refusal_to_begin
@@ -144,7 +144,8 @@ async def _closed(attempt: Attempt, value: object) -> BaseException | None:
     """Close the resources of a task that returned, and return an error that this raises."""
     if attempt.resources().opened:
         _check_returned(attempt, value)
-    return await close_resources(attempt, None)
+    # With hooks, the task's own transaction has already ended. One that is open now is a hook's, and records nothing.
+    return await (close_resources(attempt, None) if attempt.wrapped else close_after_return(attempt, value))
 
 
 def _raise_if(error: BaseException | None) -> None:
@@ -162,7 +163,7 @@ def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None,
     elif batch is not None:
         check_results(batch, value)  # an attempt that was abandoned has lost its call, and has not checked
         outcome = settle_results(batch, value)
-    elif attempt.task.keep_result:
+    elif attempt.task.keep_result and not attempt.finished:
         # After `finish_within`, the return value matters only on a rollback.
         outcome = success_with(attempt.task, attempt.job, value, log_failure=not attempt.finishing)
     attempt.stop_clock()
@@ -218,7 +219,7 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
             if is_continue(error):  # a hook's transaction must commit
                 return None
             raise
-        _raise_if(run_to_end(close_resources(attempt, None, last=False)))
+        _raise_if(run_to_end(close_after_return(attempt, value, last=False)))
         return value
 
     with _in_hooks(attempt) as hooks:
@@ -236,7 +237,7 @@ async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kw
             if is_continue(error):  # a hook's transaction must commit
                 return None
             raise
-        _raise_if(await close_resources(attempt, None, last=False))
+        _raise_if(await close_after_return(attempt, value, last=False))
         return value
 
     with _in_hooks(attempt) as hooks:
@@ -261,4 +262,4 @@ def _before_function(attempt: Attempt) -> None:
         attempt.did_not_run()
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
     if (scope := attempt.resource_scope) is not None:
-        scope.kept = frozenset(scope.opened)
+        scope.kept = frozenset(scope.resources())

@@ -67,6 +67,9 @@ class RehearsedAttempt(Attempt):
     def forbids_commit(self) -> BaseException | None:
         return Suspend(0, "is only rehearsed", rolls_back=True)
 
+    def transaction_store(self) -> tuple[None, None]:
+        return None, None
+
     def note_refusal(self, action: str) -> None:
         self._refused = self._refused or f"the task {action} outside a step, which the rehearsal refused"
 

@@ -16,6 +16,7 @@ MAX_SIZE = 10_000
 """The most items in a call. An enqueue counts that many, and one request stores their outcomes."""
 
 LEFT_OUT = Released("its batch ran without it", keeps_position=True)
+ROLLED_BACK = Released("its batch's transaction was rolled back, because another item failed", keeps_position=True)
 
 
 _RETRY = "rota.signals.Retry"

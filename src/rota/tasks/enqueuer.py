@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Sequence
-from typing import Any, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from rota._utils.clock import Duration, Micros
 from rota.codec import Signature
@@ -19,6 +19,9 @@ from rota.tasks.parents import Parent
 from rota.tasks.propagation import ContextPropagator
 from rota.tasks.runtime import Runtime
 from rota.tasks.steps import StepScope
+
+if TYPE_CHECKING:
+    from rota.stores.transactions.uncommitted import Observer
 
 R = TypeVar("R")
 Batch = tuple[str, Options]
@@ -52,6 +55,7 @@ class Enqueuer(Protocol):
     max_payload: int
     hooks: Hooks
     replays_always: bool
+    test_transactions: Observer | None
 
     @property
     def app(self) -> TaskApp: ...

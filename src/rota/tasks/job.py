@@ -241,7 +241,7 @@ class Job(Generic[R_co]):
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
         """Async version of `wait`. The name ends in an underscore because `await` is a keyword."""
         intervals = self._poll_intervals(timeout)
-        if not (await self.arefresh()).row.state.final:
+        if not (await self._client.in_thread(lambda: self._reload(committed=True))).row.state.final:
             with self._client.waiter(self.id) as waiter:
                 for interval, must_poll in intervals:
                     if (await waiter.asleep(interval) or must_poll) and (await self.arefresh()).row.state.final:

@@ -41,6 +41,8 @@ class Resource(Generic[T]):
     {'tea': 0}
     """
 
+    is_transaction = False
+
     def __init__(
         self,
         function: ResourceFunction[T],
@@ -104,6 +106,25 @@ class Resource(Generic[T]):
 
     def __repr__(self) -> str:
         return f"<Resource {self.name}>"
+
+
+class Transaction(Resource[T]):
+    """A database transaction for each task run, step or call of a batch. Create one with `@app.transaction`.
+
+    `get` and `aget` open it, and return the same connection or session for the rest of that work.
+    """
+
+    is_transaction = True
+
+    def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T]) -> None:
+        super().__init__(function, find, "job")
+        self.is_elsewhere = False
+        """Whether the last one was in another database than the store."""
+        self.announced: set[bool] = set()
+        """The values of `is_elsewhere` whose guarantee this process has logged."""
+
+    def __repr__(self) -> str:
+        return f"<Transaction {self.name}>"
 
 
 def _manager_factory(function: Any) -> Callable[[], Any]:

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, cast
 
+from rota._utils.ids import new_id
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
@@ -55,6 +56,7 @@ class StoreUnderTest(LazyStore):
 
     def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None:
         known = self._transactions.setdefault(transaction, _Transaction(transaction, running_loop()))
+        transaction.is_joined_by_test = True
         known.ids.update(ids)
         known.latest = ids[-1] if ids else known.latest
 
@@ -81,6 +83,10 @@ class StoreUnderTest(LazyStore):
 
     def join_for(self, ids: Sequence[str]) -> None:
         self._join([each for each in list(self._transactions.values()) if each.ids.intersection(ids) and self._can_join(each)])
+
+    def join_transaction(self, transaction: Uncommitted) -> None:
+        self.enqueued(transaction, ids := [new_id()])  # no job has this id, so the transaction never counts as committed
+        self.join_for(ids)
 
     def has(self, id: str) -> bool:
         return self.joined() is not None and not super().open().get([id])

@@ -22,10 +22,11 @@ LATER_SECTIONS = """
 from datetime import date
 from django.core.mail import send_mail
 from django.urls import reverse
-from shop.tasks import build_report, close_books
+from shop.tasks import build_report, close_books, sign_up
 import mysite.asgi
 
 build_report.enqueue("May")
+sign_up.enqueue("ada")
 close_books.enqueue(date(2030, 1, 1))
 send_mail("Welcome", "Good to have you.", None, ["ada@example.org"])
 print(reverse("rota:dashboard"))
@@ -38,7 +39,7 @@ def test_the_whole_guide_works_on_django_6_1(tmp_path: Path) -> None:
     assert "no issues" in project.manage("check")
     assert project.shell(LATER_SECTIONS) == "/rota/"
     with project.running(project.python, "manage.py", "rota", "worker") as log:
-        eventually(lambda: len(project.jobs("succeeded")) == 4)
+        eventually(lambda: len(project.jobs("succeeded")) == 5)
         assert "monthly-report" in project.manage("rota", "schedules", "--json")
     assert "Closed Tuesday" in log.read_text()
     assert any("Subject: Welcome" in file.read_text() for file in (tmp_path / "outbox").rglob("*") if file.is_file())

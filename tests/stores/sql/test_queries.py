@@ -25,6 +25,7 @@ ONLY_SQLITE = {
     "holding_partitions",
     "files",
     "large_args",
+    "lock_file",
     "merge_queues",
     "outlook",
     "insert_one_no_returning",

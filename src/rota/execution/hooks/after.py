@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from contextvars import copy_context
-from typing import Any, assert_never
+from typing import Any, assert_never, cast
 
 from rota._utils.contexts import own_copies
 from rota.codec.failures import reporting
@@ -14,6 +14,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.attempt_error import NO_ERROR
 from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
 from rota.execution.logs.saver import save_late_warning
+from rota.execution.steps.legacy_resources import ResourceGuess
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
 from rota.model.workers import claimed_from
 from rota.stores.base import Store, WorkflowStore
@@ -22,6 +23,7 @@ from rota.tasks.current_job import CurrentJob, attempt_of, enter
 from rota.tasks.hooks import FailedAttempt, Hook, Hooks, When
 from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.resources import as_context_manager
+from rota.tasks.work import Owner, Work
 
 RestoreContext = Callable[[str], None] | None
 """Sets a job's propagated context variables; `None` if the app declares none."""
@@ -96,7 +98,7 @@ class AfterHooks:
         message = f"worker lost: the lease of {job.who} ran out"
         failed = FailedAttempt("WorkerLost", message, "", final, lost=True, wait=None if final else 0)
         claimed = _claimed(job, row)
-        self._call(hooks, CurrentJob(claimed, _LostAttempt(store)), failed, claimed.context)
+        self._call(hooks, CurrentJob(claimed, _LostAttempt(claimed, store)), failed, claimed.context)
 
     def _call(self, hooks: list[Hook], job: CurrentJob, argument: object, context: str | None) -> None:
         for hook in hooks:
@@ -109,7 +111,7 @@ class AfterHooks:
                 if context is not None and self._restore is not None:
                     self._restore(context)
                 self._enter_contexts(contexts, job)
-                with ResourceScope(attempt_of(job), blocking=True):
+                with _scope(job, blocking=True):
                     returned = hook.function(job, argument)
                 if isinstance(returned, Coroutine):
                     self._loop.run(_with_resources(job, returned), copy_context())
@@ -139,8 +141,12 @@ class AfterHooks:
 
 
 async def _with_resources(job: CurrentJob, hook: Coroutine[Any, Any, object]) -> None:
-    async with ResourceScope(attempt_of(job), blocking=False):
+    async with _scope(job, blocking=False):
         await hook
+
+
+def _scope(job: CurrentJob, *, blocking: bool) -> ResourceScope:
+    return ResourceScope(Work(cast(Owner, attempt_of(job)), ResourceGuess), blocking=blocking)
 
 
 class _LostAttempt:
@@ -149,8 +155,10 @@ class _LostAttempt:
     stop: str | None = None
     started_at: int | None = None
     claimed_by = ""
+    interrupted = True
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, job: Claimed, store: Store) -> None:
+        self.job = job
         self._store = store
 
     def notice_stop(self) -> None: ...
@@ -159,6 +167,9 @@ class _LostAttempt:
 
     def link_store(self) -> WorkflowStore:
         return extended(self._store)
+
+    def transaction_store(self) -> tuple[Store, None]:
+        return self._store, None
 
 
 def _result(attempt: Attempt, outcome: Succeeded) -> Any:

@@ -72,7 +72,7 @@ def handle_hook_error(
         raise error
     result = "which does not change the job's outcome"
     if hook.when is When.AROUND and hook.context is None:
-        result += ': work that must succeed, such as a commit, belongs in @app.resource(per="job")'
+        result += ": work that must succeed, such as a commit, belongs in @app.transaction"
     with suppress(Exception):  # a logging error must not fail the job
         log.error("%s raised an error in job %s (%s), %s", hook, job.id, job.task, result, exc_info=error)
     with suppress(Exception):

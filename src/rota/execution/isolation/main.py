@@ -111,9 +111,9 @@ class _ForwardingAttempt(Attempt):
         super().note_spent(spent)
         self._send("spent", self.job.id, spent)
 
-    def note_completion(self, result: str | None) -> None:
-        super().note_completion(result)
-        self._send("completion", self.job.id, result)
+    def note_completion(self, results: Mapping[str, str | None]) -> None:
+        super().note_completion(results)
+        self._send("completion", self.job.id, results)
 
     def warn(self, message: str, trace: str = "") -> None:
         self._send("warning", self.job.id, (message, trace))

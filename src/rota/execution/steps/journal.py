@@ -179,6 +179,12 @@ class Journal:
                     self.saved[name] = text
                     self._count_progress()
 
+    def note_committed(self, name: str, text: str) -> None:
+        """Note a step that its own transaction has saved. It blocks."""
+        with self._run.lock:
+            self.saved[name] = text
+        self._count_progress()
+
     def _read(self, store: WorkflowStore) -> dict[str, str]:
         return {link.name: link.result or "null" for link in store.steps(self._run.job.id)}
 

@@ -43,6 +43,21 @@ class ReadSet:
         with self._lock:
             return [*self._known, *self._joined]
 
+    def known(self) -> list[Link]:
+        """Return what the next write must find in the store."""
+        with self._lock:
+            return list(self._known)
+
+    @property
+    def has_joined(self) -> bool:
+        return bool(self._joined)
+
+    def advance(self, known: Iterable[Link], last: Link) -> None:
+        """Note a write that has found these links, in a transaction that has committed."""
+        with self._lock:
+            self._known.difference_update(known)
+            self._known.add(last)
+
     def add(self, links: Iterable[Link]) -> None:
         """Note links that the run has read."""
         with self._lock:
@@ -73,8 +88,7 @@ class ReadSet:
 
     def holds(self, *, joining: bool = False) -> bool:
         """Ask the store whether it still has the read set. With `joining`, the task's transaction is open and gets a step."""
-        with self._lock:
-            known = list(self._known)
+        known = self.known()
         if self._keeps_joined(joining=joining) and not has_links(self._store().links, known):
             self.is_lost = True
         return not self.is_lost

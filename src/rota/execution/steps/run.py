@@ -19,13 +19,15 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.execution.inputs import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
-from rota.model import AFTER, Claimed, Link
+from rota.model import AFTER, Link
 from rota.model.control import Abandon, Halt, Suspend
+from rota.model.workflows import Appended
 from rota.rules.replay import TOP, ended
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.extended import JournalStore, Locked
-from rota.tasks.resource_scope import ResourceScope
+from rota.tasks.resource_scope import ResourceScope, selected_scope
 from rota.tasks.task import Task
+from rota.tasks.work import Owner
 
 T = TypeVar("T")
 
@@ -37,13 +39,11 @@ _BUSY_SECONDS = 60.0
 """How long a run waits for a branch that is busy outside steps."""
 
 
-class StepAttempt(Protocol):
+class StepAttempt(Owner, Protocol):
     """What steps need of `rota.execution.attempt.Attempt`, which documents it."""
 
-    job: Claimed
     task: Task[..., Any, Any]
     worker: str
-    interrupted: bool
     stop_noticed: bool
     started: int | None
     ended: int | None
@@ -225,6 +225,9 @@ class Run:
                 else:
                     await (pause_for if seconds else sleep)(seconds)
 
+    def innermost_scope(self) -> ResourceScope:
+        return selected_scope(self.attempt) or self.attempt.resources()
+
     def reader(self) -> WorkflowStore:
         """Return the store to read. A job that runs at most once cannot be suspended for an outage, so it waits."""
         store = self.client.workflow_store()
@@ -262,6 +265,13 @@ class Run:
         """End the run if the store has lost what it builds on."""
         if not self.read_set.holds(joining=joining):
             self.diverge()
+
+    def check_appended(self, result: Appended | None) -> None:
+        """End the run if the store has refused a write in a transaction."""
+        if result is Appended.DIVERGED:
+            self.diverge()
+        if result is Appended.LOST:
+            self.lose()
 
     def check_claim(self) -> None:
         """Call it after a read. End the run if a later claim may have replaced what it read, as by continuing the job as new.

@@ -24,24 +24,27 @@ from rota.execution.steps.arguments import Arguments
 from rota.execution.steps.attempts import StepAttempts
 from rota.execution.steps.branches import Branches
 from rota.execution.steps.continuation import Continuations
-from rota.execution.steps.enclosing import Enclosing, StepResources
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import log_unread, warn_of_open_steps, warn_of_taken
+from rota.execution.steps.legacy_resources import Enclosing, StepResources
 from rota.execution.steps.losers import Losers
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
+from rota.execution.steps.transaction import StepTransaction, check_outside_transaction
 from rota.execution.steps.values import NewStep, decode_value, result_codec
 from rota.execution.steps.waits import InheritedTimeout, Ready, SignalTimeout, Waits
-from rota.model import AFTER, State
+from rota.model import AFTER, Link, State
 from rota.model.control import Halt, Suspend
 from rota.model.workflows import Continuation
 from rota.rules.messages import any_label, check_any_names, check_message_name, inbox_name, message_step
 from rota.rules.options import check_flag, check_name
 from rota.rules.replay import TOP, FailedTry, StoredError
 from rota.rules.steps import wait_name
+from rota.stores.base import dialect
+from rota.stores.sql.transactional import close_steps
 from rota.tasks.parents import Parent
 from rota.tasks.steps import StepOptions, StepScope, Timeout
 
@@ -77,6 +80,8 @@ class Steps:
         """By `any_label`, how often `wait_any` has returned."""
         self._numbers: Counter[str] = Counter()
         self._has_waited = self._has_returned = False
+        self._known: list[Link] = []
+        """The read set at the beginning of the task's own transaction."""
 
     def _new_journal(self, run: Run) -> Journal:
         return Journal(run, self.streams.flush)
@@ -98,20 +103,22 @@ class Steps:
             attempts = StepAttempts(self._run, self._journal, call, options, self._park)
             try:
                 while True:
-                    resources = run_to_end(self._begin_attempt(call, scope, attempts))
+                    transaction, resources = run_to_end(self._begin_attempt(call, scope, attempts))
                     with self._calling(call):
                         attempts.raise_if_over()
                         try:
-                            with self._replay.running(call), scope.watching(), resources.own, attempts.timed():
-                                value = function(*args, **kwargs)
+                            with self._replay.running(call), scope.watching(), transaction.scope:
+                                with attempts.timed():
+                                    value = function(*args, **kwargs)
+                                self._returned(call, transaction, codec, value)
                             break
                         except Exception as error:
+                            if run_to_end(transaction.survives(error)):
+                                break
                             if not run_to_end(attempts.failed(error, partial(resources.after_error, function, args, kwargs))):
                                 raise
-                if inspect.isawaitable(value):
-                    if isinstance(value, Coroutine):
-                        value.close()  # otherwise Python warns that it was never awaited
-                    self._run.fail(ConfigError(f"the function of the step {name!r} is async: write `await job.astep(…)`"))
+                if transaction.step is not None:
+                    return run_to_end(self._committed(call, transaction.step, is_saved=transaction.is_saved))
                 run_to_end(resources.before_save(function, args, kwargs))
                 return run_to_end(self._save(call, scope, resources, codec, value))
             except Exception:
@@ -135,19 +142,25 @@ class Steps:
             attempts = StepAttempts(self._run, self._journal, call, options, self._park)
             try:
                 while True:
-                    resources = await self._begin_attempt(call, scope, attempts)
+                    transaction, resources = await self._begin_attempt(call, scope, attempts)
                     with self._calling(call):
                         attempts.raise_if_over()
                         try:
                             with self._replay.running(call), scope.watching():
-                                async with resources.own, attempts.atimed():
-                                    value = function(*args, **kwargs)
-                                    if inspect.isawaitable(value):
-                                        value = await value
+                                async with transaction.scope:
+                                    async with attempts.atimed():
+                                        value = function(*args, **kwargs)
+                                        if inspect.isawaitable(value):
+                                            value = await value
+                                    self._returned(call, transaction, codec, value)
                             break
                         except Exception as error:
+                            if await transaction.survives(error):
+                                break
                             if not await attempts.failed(error, partial(resources.after_error, function, args, kwargs)):
                                 raise
+                if transaction.step is not None:
+                    return await self._committed(call, transaction.step, is_saved=transaction.is_saved)
                 await resources.before_save(function, args, kwargs)
                 return await self._save(call, scope, resources, codec, value)
             except Exception:
@@ -238,6 +251,7 @@ class Steps:
         if (halt := self.halt) is not None:
             raise halt
         self._check_outside_steps("continue_as_new", "the step would never return")
+        check_outside_transaction(self._run, self._run.innermost_scope(), "continue_as_new")
         if self._run.client.step_scope(None, is_async=running_loop() is not None).in_block:
             self._run.abandon(
                 "continue_as_new would roll back the block or transaction around it: call it after that has ended"
@@ -298,6 +312,29 @@ class Steps:
         if self._run.read_set:
             self._run.check_read_set()
 
+    def before_transaction(self) -> None:
+        """Call it before the task opens its own transaction."""
+        if self._continuations.args is not None:
+            self._run.abandon("the task opens its transaction after continue_as_new: move that work into a step before it")
+        self._known = self._run.read_set.known()
+
+    def before_completion(self) -> None:
+        """Make the checks of a task that has returned, while its transaction can still roll back. It blocks."""
+        self._run.has_ended, call = True, Call("", None, blocking=True)
+        run_to_end(self._branches.end(call, has_failed=False))
+        if self._run.attempt.task.strict_steps:
+            self._journal.load()
+        run_to_end(self._check_leftovers(call))
+        run_to_end(self._check_return(call))
+        if self._run.read_set.has_joined:
+            self._run.check_read_set()
+
+    def completion_steps(self) -> dialect.Steps[None]:
+        """Return the queries that precede the job's success in its transaction."""
+        entries = self._journal.unwritten() if self._journal.has_warning or self._journal.has_due else []
+        if self._known or entries:
+            self._run.check_appended((yield from close_steps(*self._run.claim, self._known, entries)))
+
     async def finish(self, error: BaseException | None, *, blocking: bool) -> Continuation | None:
         """Write what is left when the task function has returned or raised. A failure is kept in `halt`.
 
@@ -311,8 +348,9 @@ class Steps:
                 await self._branches.end(call, has_failed=error is not None)
             if not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
                 if error is None and run.halt is None:
-                    await self._check_leftovers(call)
-                    await self._check_return(call)
+                    if not self._has_returned:
+                        await self._check_leftovers(call)
+                        await self._check_return(call)
                     if self._continuations.args is not None:
                         streams = await run.io(call, self.streams.continuation)
                 elif self.enclosing.joined is not None:
@@ -425,15 +463,39 @@ class Steps:
         self._check_may_begin(call)
         scope.check() if call.blocking else await scope.acheck()
 
-    async def _begin_attempt(self, call: Call, scope: StepScope, attempts: StepAttempts) -> StepResources:
-        """Return the resources for the next call of a step's function, when that is due."""
+    async def _begin_attempt(
+        self, call: Call, scope: StepScope, attempts: StepAttempts
+    ) -> tuple[StepTransaction, StepResources]:
+        """Return the scope and the resources for the next call of a step's function, when that is due."""
         if await attempts.wait():
             self._check_may_begin(call)
         self._numbers[call.step] += 1
         call.number = self._numbers[call.step]
-        resources = StepResources(self.enclosing, call, scope)
+        transaction = StepTransaction(self._run, self.streams, call, in_block=scope.in_block)
+        resources = StepResources(self.enclosing, call, scope, transaction.scope)
         await resources.before_call()
-        return resources
+        return transaction, resources
+
+    def _returned(self, call: Call, transaction: StepTransaction, codec: Signature, value: object) -> None:
+        """Check the value of a step's function before its resources close."""
+        if call.blocking and inspect.isawaitable(value):
+            if isinstance(value, Coroutine):
+                value.close()  # otherwise Python warns that it was never awaited
+            self._run.fail(ConfigError(f"the function of the step {call.step!r} is async: write `await job.astep(…)`"))
+        if transaction.scope.in_transaction:
+            transaction.commit_with(NewStep(self._run, self._journal, self._replay, call, codec, value))
+        elif transaction.scope.opened:
+            transaction.scope.meets("a step")
+
+    async def _committed(self, call: Call, new: NewStep, *, is_saved: bool) -> Any:
+        """Return the value of a step whose transaction has committed. If the store is elsewhere, save the step now."""
+        with self._calling(call):
+            if not is_saved:
+                new.save() if call.blocking else await new.asave()
+            elif self._replay.ended(call) is not None:
+                await self._run.io(call, self._journal.flush)
+        await self._replay.turn(call)
+        return new.value
 
     async def _park(self, call: Call, suspend: Suspend) -> None:
         """Hold a step between two attempts, as a sleep is held."""
@@ -577,6 +639,8 @@ class Steps:
                 f"{name!r} was called inside the step {call.outer.step!r}, which has retries and so can contain no step or "
                 "wait: move it out, or give the options to the inner steps"
             )
+        check_outside_transaction(run, around := run.innermost_scope(), name)
+        around.meets("a step")
         with run.lock:
             if name in self._used:
                 run.fail_for_repeat(name)

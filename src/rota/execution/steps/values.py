@@ -20,10 +20,12 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
+from rota.model import Link
 from rota.model.control import Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.model.workflows import Joined
 from rota.rules.steps import ERROR, split_name, stored_name
+from rota.stores.base.journal import has_links
 
 _MAX_CODECS = 16
 """A codec keeps its function alive, and a loop may make a new closure for every step."""
@@ -85,6 +87,26 @@ class NewStep:
     def links(self) -> list[tuple[str, str]]:
         errors = [(name, text) for name, text in self._journal.unwritten() if split_name(name)[1] == ERROR]
         return [*(errors if self._call.is_locked else ()), (self._name, self._text)]
+
+    @property
+    def entry(self) -> tuple[str, str]:
+        return self._name, self._text
+
+    def find_committed(self, known: list[Link]) -> bool:
+        """Return whether the step's own transaction has saved it, after it found the `known` links. It blocks."""
+        run, found = self._run, False
+        link = run.read_set.step(self._name)
+
+        def read() -> bool:
+            nonlocal found
+            found = has_links(run.client.workflow_store().links, [link])
+            return True
+
+        run.persist(read)
+        if found:
+            run.read_set.advance(known, link)
+            self._journal.note_committed(*self.entry)
+        return found
 
     def save(self) -> None:
         self._replay.add(self._call, self._name, self._text)

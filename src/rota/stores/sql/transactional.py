@@ -1,4 +1,4 @@
-"""Transactional completion in SQL: finishes a job inside the caller's transaction."""
+"""Transactional completion in SQL: finishes jobs, or saves a step, inside the caller's transaction."""
 
 from __future__ import annotations
 
@@ -9,16 +9,31 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.errors import LeaseLost, MoveRefused
 from rota.model import Completion, JobRow, Link, Report, State
+from rota.model.workflows import Appended
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.signals import add_links_call
+from rota.stores.sql.workflows import mark_steps, refusal_steps
+
+
+def begin_steps(system: str) -> Steps[None]:
+    """On SQLite, take the write lock. A transaction that reads first could not get it later, as workers write all the time."""
+    if system == "sqlite":
+        yield "lock_file", {}
 
 
 def finish_steps(
-    worker: str, completion: Completion, progress: str | None, now: Micros | None, items: Sequence[Link] = ()
+    worker: str,
+    own: Completion,
+    progress: str | None,
+    now: Micros | None,
+    items: Sequence[Link] = (),
+    others: Sequence[Completion] = (),
 ) -> Steps[None]:
     """Record an attempt's outcome, progress and last stream items, fenced by its claim like `Store.finish`.
+
+    `others` are the completions of the other items of its batch.
 
     The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not touched,
     because every claim under the limit would wait for their lock. The job's permits stop counting at the commit, and its worker
@@ -26,15 +41,41 @@ def finish_steps(
 
     Raises `LeaseLost` if the attempt no longer owns the job, and `MoveRefused` if it has already finished it.
     """
+    completions = [own, *others]
     if progress is not None:
-        yield "progress", rows.report_params(worker, [Report(completion.id, completion.claim, progress)])
-    for call in rows.completion_calls(worker, [replace(completion, keep=True)], now):
-        if (yield call):
-            if items:
-                yield add_links_call(completion.id, items)
-            return
-    state = yield from attempt_state(worker, completion.id, completion.claim)
-    _raise_not_running(completion, state, (yield from _row(completion.id)))
+        yield "progress", rows.report_params(worker, [Report(own.id, own.claim, progress)])
+    finished: set[str] = set()
+    for call in rows.completion_calls(worker, [replace(each, keep=True) for each in completions], now):
+        finished.update(row[0] for row in (yield call))
+    for refused in (each for each in completions if each.id not in finished):
+        state = yield from attempt_state(worker, refused.id, refused.claim)
+        _raise_not_running(refused, state, (yield from _row(refused.id)))
+    if items:
+        yield add_links_call(own.id, items)
+
+
+def save_steps(
+    worker: str, job: str, claim: int, known: Sequence[Link], step: tuple[str, str], items: Sequence[Link]
+) -> Steps[Appended]:
+    """Like `ExtendedStore.append_step`, just before the caller commits. Until then the job is locked, so it cannot end."""
+    if (refused := (yield from refusal_steps(worker, job, claim, known))) is not None:
+        return refused
+    yield from mark_steps(worker, job, claim)
+    if items:
+        yield add_links_call(job, items)
+    is_new = yield "insert_step", {"job_id": job, "name": step[0], "result": step[1]}
+    return Appended.SAVED if is_new else Appended.DIVERGED
+
+
+def close_steps(
+    worker: str, job: str, claim: int, known: Sequence[Link], entries: Sequence[tuple[str, str]]
+) -> Steps[Appended | None]:
+    """Before `finish_steps`, check the links that the job's success rests on, and add the last entries to its steps."""
+    if (refused := (yield from refusal_steps(worker, job, claim, known))) is None and entries:
+        yield from mark_steps(worker, job, claim)
+        for name, result in entries:
+            yield "insert_step", {"job_id": job, "name": name, "result": result}
+    return refused
 
 
 def attempt_state(worker: str, id: str, claim: int) -> Steps[State | None]:

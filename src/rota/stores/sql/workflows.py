@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 
 from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
-from rota.stores.base.journal import has_links
+from rota.stores.base.journal import has_page, pages
 from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Run, Send, run_steps
 from rota.stores.sql.insert import add
@@ -41,7 +40,8 @@ def save_step(
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
-        return Appended.SAVED if [each.result for each in _named(run, job, 1, name, None)] == [result] else Appended.DIVERGED
+        found = run_steps(run, _named_steps(job, 1, name, None))
+        return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
     run_steps(run, mark_steps(worker, job, claim))
     for chunk in chunked(children):
         add(run, chunk, now)
@@ -52,16 +52,23 @@ def save_step(
 
 def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
     """Lock a running job, and return why this run may not write to it."""
-    if not run("lock_claim", claim_params(worker, job, claim)):
+    return run_steps(run, refusal_steps(worker, job, claim, known))
+
+
+def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> Steps[Appended | None]:
+    if not (yield "lock_claim", claim_params(worker, job, claim)):
         return Appended.LOST
-    return None if has_links(partial(_named, run), known) else Appended.DIVERGED
+    for query, page in pages(known):
+        if not has_page((yield from _named_steps(*query)), page):
+            return Appended.DIVERGED
+    return None
 
 
-def _named(run: Run, job: str, limit: int, name: str, after: tuple[str, int] | None) -> list[Link]:
+def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Steps[list[Link]]:
     if name == VERSION_LINK:
-        return version_links(run, job)
+        return [version_link(job, version) for (version,) in (yield "job_version", {"ids": [job]}) if version is not None]
     params = {"job_id": job, "name": name, "number": -1 if after is None else after[1], "limit": limit}
-    return list(map(link, run("named_links", params)))
+    return list(map(link, (yield "named_links", params)))
 
 
 def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
@@ -71,7 +78,7 @@ def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> in
 
 
 def version_links(run: Run, job: str) -> list[Link]:
-    return [version_link(job, version) for (version,) in run("job_version", {"ids": [job]}) if version is not None]
+    return run_steps(run, _named_steps(job, 1, VERSION_LINK, None))
 
 
 def replace_children(

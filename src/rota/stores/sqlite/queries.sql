@@ -652,3 +652,7 @@ insert into rota_seal (seal, lifted) values (:lock, false)
 -- name: bypass_transfer_lock
 -- Turn the bypass of the transfer lock on or off. It is turned off before the commit, so no other connection sees it.
 update rota_seal set lifted = :lifted
+
+-- name: lock_file
+-- Take the write lock until the transaction ends. It deletes nothing.
+delete from rota_workers where false

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from importlib import import_module
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from rota.codec.values import brief
-from rota.errors import ConfigError
+from rota.errors import ConfigError, NotSupported
 from rota.stores.base import Store
 from rota.stores.base.dialect import Dialect, Steps, Unverified, WrongDatabase
 from rota.stores.fallback import extended
-from rota.stores.transactions.adapter import AsyncConnectionAdapter, ConnectionAdapter
+from rota.stores.transactions.adapter import AsyncConnectionAdapter, ConnectionAdapter, Deferring, TwoWayAdapter
 
 __all__ = [
     "AsyncConnectionAdapter",
@@ -25,6 +25,7 @@ __all__ = [
     "arun_steps",
     "async_adapter",
     "check_known",
+    "needs_thread",
     "run_steps",
     "sync_adapter",
 ]
@@ -57,8 +58,15 @@ def check_known(connection: object) -> None:
     adapter_for(connection)
 
 
+def needs_thread(connection: object) -> bool:
+    """Return whether an async call with this connection, or with none, makes the blocking call in a thread."""
+    return connection is None or isinstance(connection, Deferring)
+
+
 def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
     """Return the adapter for a synchronous connection. Raises `ConfigError`, naming the method `call`, for an async one."""
+    if isinstance(connection, TwoWayAdapter):
+        return cast(ConnectionAdapter, connection)
     adapter = adapter_for(connection)
     if not isinstance(adapter, ConnectionAdapter):
         raise ConfigError(f"{adapter.name} is asynchronous: use `await …a{call}(…)` instead of {call}")
@@ -67,6 +75,8 @@ def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
 
 def async_adapter(connection: object, call: str) -> AsyncConnectionAdapter:
     """Return the adapter for an async connection. `call` is the method's name without the leading `a`."""
+    if isinstance(connection, TwoWayAdapter):
+        return cast(AsyncConnectionAdapter, connection)
     adapter = adapter_for(connection)
     if isinstance(adapter, ConnectionAdapter):
         raise ConfigError(f"{adapter.name} would block the event loop: use {call} instead of a{call}")
@@ -79,27 +89,44 @@ def run_steps(store: Store, adapter: ConnectionAdapter, steps: Steps[T]) -> T:
     Raises `WrongDatabase`, a `ConfigError`, if the connection is not to the store's database, and `NotSupported` if the store
     cannot join a transaction.
     """
-    dialect = _dialect(store, adapter)
     try:
-        adapter.check(dialect)
-    except Unverified:
-        dialect.learn()
-        adapter.check(dialect)
+        dialect = _dialect(store, adapter)
+        try:
+            adapter.check(dialect)
+        except Unverified:
+            dialect.learn()
+            adapter.check(dialect)
+    except (WrongDatabase, NotSupported):
+        _check_not_declared(store, adapter)
+        raise
     return adapter.run(_wrapped(steps, dialect), dialect)
 
 
 async def arun_steps(store: Store, adapter: AsyncConnectionAdapter, steps: Steps[T]) -> T:
     from asyncio import to_thread
 
-    dialect = _dialect(store, adapter)
-    if dialect.home is None and not getattr(dialect, "learns_on_demand", False):
-        await to_thread(dialect.learn)
     try:
-        await adapter.acheck(dialect)
-    except Unverified:
-        await to_thread(dialect.learn)
-        await adapter.acheck(dialect)
+        dialect = _dialect(store, adapter)
+        if dialect.home is None and not getattr(dialect, "learns_on_demand", False):
+            await to_thread(dialect.learn)
+        try:
+            await adapter.acheck(dialect)
+        except Unverified:
+            await to_thread(dialect.learn)
+            await adapter.acheck(dialect)
+    except (WrongDatabase, NotSupported):
+        _check_not_declared(store, adapter)
+        raise
     return await adapter.arun(_wrapped(steps, dialect), dialect)
+
+
+def _check_not_declared(store: Store, adapter: object) -> None:
+    """The commit records the work as done, so a crash after it would lose what is still to be sent."""
+    if isinstance(adapter, TwoWayAdapter) and not isinstance(adapter, Deferring):
+        raise ConfigError(
+            f"{adapter.name} is open, and cannot include a job, message or signal for the store {store.url}, which is in "
+            "another database: send it from a later step, or from a job that this one enqueues"
+        ) from None
 
 
 def _wrapped(steps: Steps[T], dialect: Dialect) -> Steps[T]:

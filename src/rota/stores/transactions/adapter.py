@@ -8,7 +8,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
-from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps
+from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps, WrongDatabase
 
 if TYPE_CHECKING:  # loaded by the first enqueue on a connection
     from rota.stores.transactions.uncommitted import Uncommitted
@@ -63,6 +63,10 @@ class ConnectionAdapter(Protocol):
         """Return the record of the transaction that `run` has just written in, or `None` if none is open or can be followed."""
         ...
 
+    def begin(self) -> Watch | None:
+        """Begin a transaction unless one is open, and observe it. Return `None` if the connection commits each statement."""
+        ...
+
 
 class AsyncConnectionAdapter(Protocol):
     """The async variant of `ConnectionAdapter`."""
@@ -80,6 +84,60 @@ class AsyncConnectionAdapter(Protocol):
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T: ...
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None: ...
+
+    async def abegin(self) -> Watch | None: ...
+
+
+class TwoWayAdapter:
+    """A connection that is its own adapter, for sync and async calls: that of an `@app.transaction`."""
+
+    name: str
+    native: Any
+
+
+class Deferring(TwoWayAdapter):
+    """Stands for a transaction that no store joins. Calls fall back to its `after_commit`, so they may block."""
+
+    @property
+    def system(self) -> str:
+        return "another database"
+
+    def check(self, dialect: Dialect) -> None:
+        raise WrongDatabase(f"{self.name} is not in the store's database")
+
+    def after_commit(self, call: Callable[[], object]) -> None:
+        raise NotImplementedError
+
+
+class Watch:
+    """Observes the transaction of an `@app.transaction`, without I/O. For an unknown driver, it sees nothing."""
+
+    def __init__(self, transaction: Uncommitted | None = None) -> None:
+        self.transaction = transaction
+        self.before_commit: Callable[[], None] = lambda: None
+        """Called if the driver announces a commit, which it prevents by raising."""
+
+    def has_ended(self) -> bool:
+        return self.transaction is not None and not self.transaction.is_open()
+
+    def has_failed(self) -> bool:
+        """Return whether it is known that the transaction can only roll back."""
+        return False
+
+    def is_discarded(self) -> bool:
+        """Return whether it is known to have ended without a commit."""
+        return self.transaction is not None and self.transaction.is_discarded
+
+    def is_left_open(self) -> bool:
+        """Return whether the connection is still in it. A pool may have given the connection to another thread."""
+        return self.transaction is not None and self.transaction.is_open() and not self.transaction.ended
+
+    def savepoint(self) -> Callable[[], bool]:
+        """Return a function that tells after the commit whether the savepoints that are open now were kept."""
+        return lambda: True
+
+    def close(self) -> None:
+        """Stop observing."""
 
 
 def execute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:

@@ -11,7 +11,7 @@ from typing import TypeVar
 import aiosqlite
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, aexecute_steps
+from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps
 from rota.stores.transactions.closing import AsyncClosing, follow
 from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -46,6 +46,14 @@ class AiosqliteConnection:
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _Closing, lambda connection: connection.in_transaction)
 
+    async def abegin(self) -> Watch | None:
+        begin, commits = await _begin_statement(self.native)
+        if commits:
+            return None
+        if begin is not None:
+            await _begin(self.native, begin)
+        return Watch(await self.afollow(in_test=False))
+
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
             async with self.native.cursor() as cursor:
@@ -66,8 +74,7 @@ class _Closing(AsyncClosing):
 @asynccontextmanager
 async def _in_transaction(connection: aiosqlite.Connection) -> AsyncIterator[None]:
     """Join the caller's transaction, or begin one according to the connection's settings, as the sqlite3 adapter does."""
-    mode = LEGACY_CONTROL if connection.in_transaction else await _autocommit_mode(connection)
-    begin, commits = begin_statement(connection, mode)
+    begin, commits = await _begin_statement(connection)
     if begin is None:
         yield
         return
@@ -81,6 +88,10 @@ async def _in_transaction(connection: aiosqlite.Connection) -> AsyncIterator[Non
             with suppress(sqlite3.Error):  # a cancelled commit may still have completed
                 await connection.execute("rollback")
         raise
+
+
+async def _begin_statement(connection: aiosqlite.Connection) -> tuple[str | None, bool]:
+    return begin_statement(connection, LEGACY_CONTROL if connection.in_transaction else await _autocommit_mode(connection))
 
 
 async def _begin(connection: aiosqlite.Connection, statement: str) -> None:

@@ -10,7 +10,7 @@ from weakref import ref
 import asyncpg
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, aexecute_steps, cache_key, if_needed
+from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, cache_key, if_needed
 from rota.stores.transactions.uncommitted import Uncommitted, forget, observe, open_transactions, original
 
 T = TypeVar("T")
@@ -49,6 +49,9 @@ class AsyncpgConnection:
             return None
         observe(connection := getattr(self.native, "_con", None) or self.native, _Ending)
         return open_transactions.setdefault(connection, Uncommitted(ref(connection), lambda each: each.is_in_transaction()))
+
+    async def abegin(self) -> Watch | None:
+        return None if (transaction := await self.afollow(in_test=False)) is None else Watch(transaction)
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:

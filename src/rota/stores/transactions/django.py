@@ -15,7 +15,7 @@ from django.db.utils import Error
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, Watch, cache_key, execute_steps, if_needed
 
 T = TypeVar("T")
 
@@ -93,6 +93,9 @@ class DjangoConnection:
     def follow(self, *, in_test: bool) -> None:
         """An atomic block always commits or rolls back."""
 
+    def begin(self) -> Watch | None:
+        return _Watch(self.native) if self.native.in_atomic_block and in_own_transaction(self.native) else None
+
     def after_commit(self, call: Callable[[], object]) -> None:
         """Run `call` after the caller's transaction commits, and never if it rolls back."""
         transaction.on_commit(call, using=self.native.alias)
@@ -126,3 +129,30 @@ class DjangoConnection:
                 return [] if cursor.description is None else list(cursor.fetchall())
 
         return execute_steps(steps, dialect, execute)
+
+
+class _Watch(Watch):
+    """An atomic block cannot commit early. While it is open, the job's other threads may enqueue through its connection."""
+
+    def __init__(self, connection: Any) -> None:
+        super().__init__()
+        self._connection = connection
+        connection.inc_thread_sharing()
+
+    def has_ended(self) -> bool:
+        return not in_own_transaction(self._connection)
+
+    def has_failed(self) -> bool:
+        return bool(self._connection.needs_rollback)
+
+    def savepoint(self) -> Callable[[], bool]:
+        calls: list[None] = []
+
+        def committed() -> None:
+            calls.append(None)
+
+        self._connection.on_commit(committed)  # a `TestCase` keeps it, and never calls it
+        return lambda: bool(calls) or any(each is committed for _, each, *_ in self._connection.run_on_commit)
+
+    def close(self) -> None:
+        self._connection.dec_thread_sharing()

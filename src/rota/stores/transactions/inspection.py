@@ -1,9 +1,8 @@
-"""Finds out what the transaction of a per-job resource holds, in any database, if its value is a supported connection."""
+"""Asks a supported connection, to any database, what its transaction holds."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
 from typing import Any
 
 from rota.errors import ResourceError
@@ -17,6 +16,15 @@ _IN_FAILED_TRANSACTION = "25P02"
 
 class Aborted(ResourceError):
     """A statement has failed, after which a commit only rolls the transaction back."""
+
+    why = (
+        "a statement has failed in it and the error was caught: put that statement in a savepoint, such as "
+        "`with session.begin_nested():`, or let the error propagate"
+    )
+
+
+def is_aborted(error: BaseException) -> bool:
+    return isinstance(error, Aborted) or postgres_state(error) == _IN_FAILED_TRANSACTION
 
 
 async def activity_of(value: object, *, blocking: bool) -> Activity | None:
@@ -35,7 +43,7 @@ async def check_not_aborted(value: object, *, blocking: bool) -> None:
 async def _inspect(value: object, query: str, blocking: bool) -> Activity | None:
     try:
         adapter = adapter_for(value)
-        if (session := _session(adapter.native)) is not None and not session.is_active:
+        if (session := session_of(adapter.native)) is not None and not session.is_active:
             raise Aborted
         if isinstance(adapter, ConnectionAdapter):
             activity = adapter.activity()
@@ -50,7 +58,7 @@ async def _inspect(value: object, query: str, blocking: bool) -> Activity | None
                 return activity
             has_written = await _ahas_row(adapter.native, query)
     except Exception as error:  # noqa: BLE001  # no connection, a broken one, or one that another branch is using
-        if isinstance(error, Aborted) or postgres_state(error) == _IN_FAILED_TRANSACTION:
+        if is_aborted(error):
             raise Aborted from None
         return None
     return Activity.WRITTEN if has_written or activity is Activity.WRITTEN else Activity.NONE
@@ -60,19 +68,7 @@ def is_on_sqlite(connection: object) -> bool:
     return adapter_for(connection).system == "sqlite"
 
 
-def watch_for_close(value: object) -> Callable[[], bool] | None:
-    """If the value is a SQLAlchemy session in a transaction, return a check for whether closing it has discarded that."""
-    if (session := _session(value)) is None or (root := session.get_transaction()) is None:
-        return None
-    from sqlalchemy import event
-
-    endings: list[object] = []
-    for name in ("after_commit", "after_soft_rollback"):
-        event.listen(session, name, lambda *_: endings.append(None))
-    return lambda: not endings and session.get_transaction() is not root
-
-
-def _session(value: object) -> Any:
+def session_of(value: object) -> Any:
     """Return the synchronous SQLAlchemy session that the value is or wraps."""
     if (orm := sys.modules.get("sqlalchemy.orm")) is None:
         return None
@@ -83,7 +79,7 @@ def _session(value: object) -> Any:
 
 
 def _has_row(connection: Any, query: str) -> bool:
-    if _session(connection) is not None:
+    if session_of(connection) is not None:
         connection = connection.connection()
     if hasattr(connection, "exec_driver_sql"):
         return connection.exec_driver_sql(query).first() is not None

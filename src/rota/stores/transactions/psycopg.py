@@ -10,7 +10,7 @@ from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, aexecute_steps, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
 from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions, original
 
@@ -43,6 +43,13 @@ class PsycopgConnection:
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _Closing, _is_between_statements)
+
+    def begin(self) -> Watch | None:
+        if _is_autocommit(self.native):
+            return None
+        if self.activity() is Activity.NONE:
+            self.native.execute("")  # psycopg begins a transaction first
+        return _Watch(self.follow(in_test=False), self.native)
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
@@ -87,6 +94,13 @@ class AsyncPsycopgConnection:
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _AsyncClosing, _is_between_statements)
 
+    async def abegin(self) -> Watch | None:
+        if _is_autocommit(self.native):
+            return None
+        if _activity(self.native) is Activity.NONE:
+            await self.native.execute("")
+        return _Watch(await self.afollow(in_test=False), self.native)
+
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
             async with psycopg.AsyncRawCursor(self.native, row_factory=tuple_row) as cursor:
@@ -100,6 +114,22 @@ class AsyncPsycopgConnection:
                 return await aexecute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
+
+
+class _Watch(Watch):
+    def __init__(self, transaction: Uncommitted | None, connection: psycopg.BaseConnection[Any]) -> None:
+        super().__init__(transaction)
+        self._status = connection.info
+
+    def has_ended(self) -> bool:
+        """A connection that is broken or busy has not ended it."""
+        return self.transaction is not None and (
+            self.transaction.ended or self._status.transaction_status is TransactionStatus.IDLE
+        )
+
+    def close(self) -> None:
+        del self._status
+        self.transaction = None
 
 
 class _Commands:

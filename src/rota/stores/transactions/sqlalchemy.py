@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import finalize, ref
 
-from sqlalchemy import text
+from sqlalchemy import event, text
 from sqlalchemy.engine import NestedTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
-from rota.stores.transactions.adapter import Activity, cache_key, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.adapter import Activity, Watch, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 from rota.stores.transactions.uncommitted import (
     DELIBERATE,
@@ -31,7 +31,7 @@ from rota.stores.transactions.uncommitted import (
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
     from sqlalchemy.engine import Connection
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
-    from sqlalchemy.orm import Session, scoped_session
+    from sqlalchemy.orm import Session, SessionTransaction, scoped_session
 
 T = TypeVar("T")
 
@@ -58,7 +58,7 @@ class SqlalchemyConnection:
         if not self.native.in_transaction():
             return Activity.NONE
         raw: Any = self.native.connection.driver_connection
-        idle = not raw.in_transaction if self.system == "sqlite" else _is_autocommit(self.native) and _idle(self.native, raw)
+        idle = not raw.in_transaction if self.system == "sqlite" else _begin_statement(self.native)[1]
         return Activity.NONE if idle else Activity.OPEN
 
     def check(self, dialect: Dialect) -> None:
@@ -84,6 +84,17 @@ class SqlalchemyConnection:
             observe(root, _Ending)
         transaction.savepoint = _observed_savepoint(connection)
         return transaction
+
+    def begin(self) -> Watch | None:
+        connection = self.native
+        begin, commits = _begin_statement(connection)
+        if commits:
+            return None
+        if begin is not None:
+            connection.exec_driver_sql(begin)
+        elif not connection.in_transaction():
+            connection.begin()
+        return _Watch(self.follow(in_test=False))
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
@@ -123,6 +134,11 @@ class SqlalchemySession:
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         return SqlalchemyConnection(self.native.connection()).follow(in_test=in_test)
 
+    def begin(self) -> Watch | None:
+        _bound_system(self.native)
+        watch = SqlalchemyConnection(self.native.connection()).begin()
+        return watch and _SessionWatch(watch.transaction, self.native)
+
 
 def scoped(session: scoped_session[Any]) -> SqlalchemySession:
     """Return the adapter for the session of the current scope, such as the current thread."""
@@ -152,6 +168,9 @@ class AsyncSqlalchemyConnection:
         observe(self.native, _AsyncClosing)
         return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).follow(in_test=in_test))
 
+    async def abegin(self) -> Watch | None:
+        return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).begin())
+
 
 class AsyncSqlalchemySession:
     name = "an async SQLAlchemy session"
@@ -176,10 +195,67 @@ class AsyncSqlalchemySession:
         observe(self.native, _AsyncClosing)
         return await self.native.run_sync(lambda session: SqlalchemySession(session).follow(in_test=in_test))
 
+    async def abegin(self) -> Watch | None:
+        return await self.native.run_sync(lambda session: SqlalchemySession(session).begin())
+
 
 def async_scoped(session: async_scoped_session[Any]) -> AsyncSqlalchemySession:
     """The async variant of `scoped`."""
     return AsyncSqlalchemySession(session())
+
+
+class _Watch(Watch):
+    def has_ended(self) -> bool:
+        """The driver has no transaction until the first statement."""
+        return self.transaction is not None and self.transaction.ended
+
+
+class _SessionWatch(_Watch):
+    """Follows the session's own transaction, which in a test may be a savepoint of the connection's."""
+
+    def __init__(self, transaction: Uncommitted | None, session: Session) -> None:
+        super().__init__(transaction)
+        self._session: Session | None = session
+        self._root = session.get_transaction()
+        self._committed: list[SessionTransaction | None] = []
+        event.listen(session, "before_commit", self._committing)
+        event.listen(session, "after_commit", self._note_commit)
+
+    def has_ended(self) -> bool:
+        session = self._session
+        return session is None or session.get_transaction() is not self._root or self._has_committed() or super().has_ended()
+
+    def has_failed(self) -> bool:
+        return self._session is not None and not self._session.is_active
+
+    def is_discarded(self) -> bool:
+        """The session's connection may have been committed directly."""
+        by_connection = self.transaction is not None and self.transaction.ended and not self.transaction.is_discarded
+        return not (self._has_committed() or by_connection)
+
+    def savepoint(self) -> Callable[[], bool]:
+        around = []
+        each = None if self._session is None else self._session.get_nested_transaction()
+        while each is not None:
+            around += [each] * each.nested
+            each = each.parent
+        return lambda: all(each in self._committed for each in around)
+
+    def close(self) -> None:
+        if (session := self._session) is not None:
+            event.remove(session, "before_commit", self._committing)
+            event.remove(session, "after_commit", self._note_commit)
+        self._session, self._root, self._committed = None, None, []
+
+    def _has_committed(self) -> bool:
+        return self._root in self._committed
+
+    def _committing(self, session: Session) -> None:
+        if not session.in_nested_transaction():
+            self.before_commit()
+
+    def _note_commit(self, session: Session) -> None:
+        self._committed.append(session.get_nested_transaction() or session.get_transaction())
 
 
 class _Ending:
@@ -220,7 +296,8 @@ class _Ending:
         if (lost := [call for call in own if call.is_accident(cause)]) and transaction.is_open():
             report(lost)
         if not self._is_savepoint():
-            forget(self.connection, discarded=not is_commit)
+            transaction.end(discarded=not is_commit)
+            forget(self.connection)
             return
         for call in own:
             transaction.calls.remove(call)
@@ -285,12 +362,7 @@ def _bound_system(session: Session) -> str:
 @contextmanager
 def _in_transaction(connection: Connection) -> Iterator[None]:
     """Join the caller's transaction. SQLAlchemy considers it begun; if the driver has none yet, begin it here."""
-    raw = connection.connection.driver_connection
-    if connection.dialect.name == "sqlite":
-        begin, commits = begin_statement(raw, autocommit_mode(getattr(raw, "_conn", raw)))  # type: ignore[arg-type]  # sqlite3, or aiosqlite
-    else:
-        begin = "begin" if _is_autocommit(connection) and _idle(connection, raw) else None
-        commits = begin is not None
+    begin, commits = _begin_statement(connection)
     if begin is None:
         yield
         return
@@ -303,6 +375,15 @@ def _in_transaction(connection: Connection) -> Iterator[None]:
         if commits and not connection.invalidated:  # none of the caller's work is in it; a broken one is gone
             connection.exec_driver_sql("rollback")
         raise
+
+
+def _begin_statement(connection: Connection) -> tuple[str | None, bool]:
+    """Like `begin_statement`, for any database."""
+    raw = connection.connection.driver_connection
+    if connection.dialect.name == "sqlite":
+        return begin_statement(raw, autocommit_mode(getattr(raw, "_conn", raw)))  # type: ignore[arg-type]  # sqlite3, or aiosqlite
+    commits = _is_autocommit(connection) and (connection.dialect.name != "postgresql" or _idle(connection, raw))
+    return "begin" if commits else None, commits
 
 
 def _is_autocommit(connection: Connection) -> bool:

@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 from weakref import finalize
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, execute_steps
+from rota.stores.transactions.adapter import Activity, Watch, execute_steps
 from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 
 T = TypeVar("T")
@@ -40,10 +40,18 @@ class SqliteConnection:
             raise dialect.meaning(error) from error
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        """Only in tests, because sqlite3 shows a rollback to nothing but its one trace callback, which may be in use."""
+        """Only in tests and for `begin`: sqlite3 shows a rollback to nothing but its one trace callback, which may be used."""
         if not (in_test and self.native.in_transaction):
             return None
         return (_traces.get(id(self.native)) or _Trace(self.native)).follow(self.native)
+
+    def begin(self) -> Watch | None:
+        begin, commits = begin_statement(self.native, autocommit_mode(self.native))
+        if commits:
+            return None
+        if begin is not None:
+            self.native.execute(begin)
+        return _Watch(self.follow(in_test=True))
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
@@ -59,6 +67,12 @@ class SqliteConnection:
             return execute_steps(steps, dialect, execute)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
+
+
+class _Watch(Watch):
+    def close(self) -> None:
+        if self.transaction is not None and not self.transaction.is_joined_by_test:
+            self.transaction.release()
 
 
 class _Trace:

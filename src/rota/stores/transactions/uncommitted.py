@@ -47,8 +47,14 @@ tearing_down = False
 class Observer(Protocol):
     """A test's view of the transactions in which its app enqueues."""
 
+    has_worker: bool
+
     def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None: ...
     def discarded(self, message: str) -> None: ...
+
+    def join_transaction(self, transaction: Uncommitted) -> None:
+        """Move the app's store into this open transaction."""
+        ...
 
     def join_only(self) -> None:
         """Move the app's store into the open transaction that has jobs, if there is exactly one."""
@@ -102,6 +108,8 @@ class Uncommitted:
         self.ended = False
         self.is_discarded = False
         """Whether it is known to have ended with a rollback or a close."""
+        self.is_joined_by_test = False
+        """Whether a test knows it, and releases it at its end."""
         self._is_open = is_open
         self._pid = os.getpid()
 

@@ -417,7 +417,7 @@ def test_a_wait_after_a_step_commits_the_context(wrapped, caplog):
         interrupt("wait")
 
     assert wrapped.run(order) == ("succeeded", ["packed", "reserved"], [])
-    assert caplog.text.count("step_within") == 1  # a crash would still lose them
+    assert caplog.text.count("@app.transaction") == 1  # a crash would still lose them
 
 
 def test_a_wait_without_a_new_step_rolls_back_what_the_next_run_repeats(wrapped):

@@ -1,4 +1,4 @@
-"""Keeps the writes of a saved step, where a per-job resource or a `wrap_jobs` context is the transaction that holds them.
+"""Guesses whether a per-job resource or a `wrap_jobs` context is a transaction, for apps that have no `@app.transaction`.
 
 A resource that a step opens closes before the step is saved. One that was open before outlasts the step. If the step has used
 that one, it is saved in its transaction, and where that is impossible the job gets a warning.
@@ -11,21 +11,61 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary, WeakSet
 
+from rota.errors import ResourceError
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.run import Call, Run, StepAttempt
+from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt, Suspend
+from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Activity
-from rota.stores.transactions.inspection import Aborted, activity_of, is_on_sqlite
-from rota.tasks.resource_scope import Openable, ResourceScope, selected_scope
+from rota.stores.transactions.inspection import Aborted, activity_of, check_not_aborted, is_on_sqlite, session_of
+from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.steps import StepScope
+from rota.tasks.work import Openable, Owner
 
 log = logging.getLogger("rota")
 
 _CONTEXT = "a context of wrap_jobs"
 _MAX_NAMES = 5
 _warned_tasks: WeakSet[object] = WeakSet()
+_advised_tasks: WeakKeyDictionary[Openable, set[str]] = WeakKeyDictionary()
+
+
+class ResourceGuess:
+    """Treats the value of a per-job resource as a transaction if it is a connection. Implements `rota.tasks.work.Guess`."""
+
+    def __init__(self, attempt: Owner, resource: Openable, value: object) -> None:
+        self._task = attempt.job.task
+        self._resource = resource
+        self._value = value
+        self._was_closed = _watch_for_close(value)
+
+    def meets(self, what: str) -> None:
+        advised = _advised_tasks.setdefault(self._resource, set())
+        if self._task not in advised and _is_in_transaction(self._value):
+            advised.add(self._task)
+            log.warning(
+                "task %s has %s while the resource %s is an open transaction, and the two may not commit together: declare "
+                'that function with @app.transaction instead of @app.resource(per="job")',
+                self._task, what, self._resource.name,
+            )  # fmt: skip
+
+    async def why_commit_is_void(self, *, blocking: bool) -> BaseException | None:
+        """Return an error if the resource would close without one, although its writes are lost."""
+        name = self._resource.name
+        if self._was_closed():
+            return ResourceError(
+                f"the session of the resource {name} was closed before its commit, which discarded its writes: use it without "
+                "`with` or close(), because the resource closes it"
+            )
+        try:
+            await check_not_aborted(self._value, blocking=blocking)
+        except Aborted:
+            return ResourceError(f"the transaction of the resource {name} cannot commit, because {Aborted.why}")
+        except BaseException as interruption:  # noqa: BLE001  # the resource must still close
+            return interruption
+        return None
 
 
 class Enclosing:
@@ -64,8 +104,7 @@ class Enclosing:
                 _warned_tasks.add(task)
                 log.warning(
                     "task %s saves steps inside %s. If that is a transaction, an error or a crash rolls back the writes of "
-                    'steps that stay saved: make it a resource with per="job", or use step_within. If it is none, make it an '
-                    "around hook",
+                    "steps that stay saved: declare it with @app.transaction. If it is none, make it an around hook",
                     task.name, _CONTEXT,
                 )  # fmt: skip
 
@@ -94,8 +133,8 @@ class Enclosing:
         if self.joined is not None:
             self._gave_way = True
             raise Suspend(0, "commits its steps before it waits")
-        scope = _innermost(self.run.attempt)
-        for resource, (value, *_) in (scope.enclosing() | scope.opened).items():
+        scope = self.run.innermost_scope()
+        for resource, (value, *_) in (scope.enclosing() | scope.resources()).items():
             now = None if resource in self._warned or self.run.client.app.eager else await _activity(value, call)
             if now is Activity.WRITTEN or (now is Activity.OPEN and is_on_sqlite(value)):
                 self._warned.add(resource)
@@ -125,13 +164,11 @@ class Enclosing:
 class StepResources:
     """The resources of one call of a step's function: its own, and its use of those around it."""
 
-    def __init__(self, enclosing: Enclosing, call: Call, scope: StepScope) -> None:
-        attempt = enclosing.run.attempt
+    def __init__(self, enclosing: Enclosing, call: Call, scope: StepScope, own: ResourceScope) -> None:
         self._enclosing = enclosing
         self._call = call
         self._scope = scope
-        self.own = ResourceScope(attempt, blocking=call.blocking, outer=_innermost(attempt), veto=attempt.forbids_commit)
-        """The block in which to call the function."""
+        self.own = own
         self._before: dict[Openable, Activity | None] = {}
         self._used: list[Openable] = []
         self._maybe_used: list[Openable] = []
@@ -180,8 +217,26 @@ class StepResources:
         enclosing.saved(step, used, maybe_used, in_block=self._scope.in_block)
 
 
-def _innermost(attempt: StepAttempt) -> ResourceScope:
-    return selected_scope(attempt) or attempt.resources()
+def _is_in_transaction(value: object) -> bool:
+    """Does no I/O. An enqueue and a step join Django's transaction by themselves."""
+    with suppress(Exception):  # it is no connection, or a closed one
+        native = adapter_for(value).native
+        if (state := getattr(native, "in_transaction", None) or getattr(native, "is_in_transaction", None)) is not None:
+            return bool(state() if callable(state) else state)
+        return bool(native.info.transaction_status)
+    return False
+
+
+def _watch_for_close(value: object) -> Callable[[], bool]:
+    """If the value is a SQLAlchemy session in a transaction, return a check for whether closing it has discarded that."""
+    if (session := session_of(value)) is None or (root := session.get_transaction()) is None:
+        return bool
+    from sqlalchemy import event
+
+    endings: list[object] = []
+    for name in ("after_commit", "after_soft_rollback"):
+        event.listen(session, name, lambda *_: endings.append(None))
+    return lambda: not endings and session.get_transaction() is not root
 
 
 async def _activity(value: object, call: Call) -> Activity | None:

@@ -1,0 +1,94 @@
+"""`StepTransaction`: saves a step in the `@app.transaction` that its function has opened."""
+
+from __future__ import annotations
+
+import logging
+
+from rota._utils.threads import call_blocking
+from rota.codec import kind_and_message
+from rota.execution.steps.legacy_resources import ResourceGuess
+from rota.execution.steps.run import Call, Run
+from rota.execution.steps.streams import Streams
+from rota.execution.steps.values import NewStep
+from rota.model import Link
+from rota.stores.base.dialect import Steps, postgres_state
+from rota.stores.sql.transactional import save_steps
+from rota.tasks.resource_scope import ResourceScope
+from rota.tasks.work import Work
+
+log = logging.getLogger("rota")
+
+_REFUSED_COMMITS = ("23", "40")
+"""The classes of SQLSTATE for a deferred constraint and for a conflict with another transaction."""
+
+
+class StepTransaction:
+    """The scope of one call of a step's function, and the record for its transaction. Implements `rota.tasks.work.Record`."""
+
+    def __init__(self, run: Run, streams: Streams, call: Call, *, in_block: bool) -> None:
+        self._run = run
+        self._streams = streams
+        self._call = call
+        self._in_block = in_block
+        self._known: list[Link] = []
+        self._is_written = self._is_on_sqlite = False
+        self.step: NewStep | None = None
+        """The step, once its function has returned with the transaction open."""
+        self.is_saved = False
+        work = Work(run.attempt, ResourceGuess, self._before_transaction, run.fail, run.attempt.forbids_commit)
+        self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
+
+    def commit_with(self, step: NewStep) -> None:
+        self.step, self.scope.record = step, self
+        self._is_on_sqlite = self.scope.transaction is not None and self.scope.transaction.locks_store
+
+    async def before_commit(self, *, blocking: bool, joins: bool) -> None:
+        if self._call.halted and (halt := self._run.halt) is not None:
+            raise halt
+        if joins and self._run.read_set.has_joined:
+            await call_blocking(self._run.check_read_set, in_place=blocking)
+
+    def steps(self) -> Steps[None]:
+        assert self.step is not None
+        self._is_written = True
+        claim, items = self._run.claim, self._streams.unwritten()
+        self._run.check_appended((yield from save_steps(*claim, self._known, self.step.entry, items)))
+
+    def is_stored(self) -> bool:
+        assert self.step is not None
+        self.is_saved = self.step.find_committed(self._known)
+        return self.is_saved
+
+    async def survives(self, error: Exception) -> bool:
+        """Return whether the step is saved in spite of this error. End the run if that is unknown.
+
+        A task that caught the error of a step that has committed would take the wrong branch.
+        """
+        if not self._is_written:
+            return False
+        if self.is_saved or await call_blocking(self.is_stored, in_place=self._call.blocking):
+            job, why = self._run.job, kind_and_message(error)
+            log.error("job %s (%s): the step %r has committed, and stays saved: %s", job.id, job.task, self._call.step, why)
+            return True
+        if not (self._is_on_sqlite or (postgres_state(error) or "").startswith(_REFUSED_COMMITS)):
+            self._run.fail(error)  # the server may yet finish the commit
+        return False
+
+    def _before_transaction(self) -> None:
+        step = self._call.step
+        check_outside_transaction(self._run, self.scope.outer, step)
+        if self._in_block:
+            self._run.abandon(
+                f"the step {step!r} opens a transaction of its own, so it cannot be part of the block or transaction around "
+                "it: call it with step(), outside app.together(), app.within() and atomic()"
+            )
+        self._known = self._run.read_set.known()  # before the transaction, whose snapshot lacks what is saved later
+
+
+def check_outside_transaction(run: Run, scope: ResourceScope | None, step: str) -> None:
+    """Fail the job if a step or wait would depend on writes that a replay repeats, and a later error rolls back."""
+    if scope is not None and (name := scope.transaction_around()) is not None:
+        run.abandon(
+            f"{step!r} cannot begin while the transaction {name} is open, because each step has a transaction of its own: "
+            f"move the work that uses {name} before this point into a step"
+        )

@@ -1,0 +1,59 @@
+"""The record that the transaction of a task, or of a batch's call, commits with: the success of its jobs."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from rota._utils.threads import call_blocking
+from rota.errors import MoveRefused
+from rota.execution.attempt import Attempt
+from rota.execution.success import success_with
+from rota.model import SUCCEEDED, State, Succeeded
+from rota.stores.base.dialect import Steps
+from rota.stores.shared.completion import visible_state
+from rota.stores.sql.transactional import finish_steps
+
+
+class JobRecord:
+    """Implements `rota.tasks.work.Record`. `value` is what the task function has returned."""
+
+    def __init__(self, attempt: Attempt, value: Any) -> None:
+        self._attempt = attempt
+        self._value = value
+
+    async def before_commit(self, *, blocking: bool, joins: bool) -> None:
+        attempt = self._attempt
+        if attempt.step_run is not None or (attempt.task.strict_steps and attempt.may_have_steps):
+            await call_blocking(attempt.steps().before_completion, in_place=blocking)
+        if not joins:
+            # No fence stops this commit, and no cancellation may come between it and the jobs that follow it.
+            await call_blocking(attempt.claim_end, in_place=blocking or not attempt.may_be_overtaken)
+            if (veto := attempt.forbids_commit()) is not None:
+                raise veto
+
+    def steps(self) -> Steps[None]:
+        attempt, earlier = self._attempt, self._attempt.completion
+        successes = self._successes()
+        if attempt.step_run is not None and earlier is None:
+            yield from attempt.step_run.completion_steps()
+        (own, *others), items = attempt.completions(successes)
+        try:
+            yield from finish_steps(attempt.worker, own, attempt.progress, attempt.task.client.app.now(), items, others)
+        except MoveRefused:  # the task has called `finish_within`
+            attempt.note_completion({attempt.job.id: None if earlier is None else earlier.result})
+
+    def is_stored(self) -> bool:
+        """If the job has gone to another attempt, or was pruned, this one's outcome no longer matters."""
+        attempt, job = self._attempt, self._attempt.job
+        row = next(iter(attempt.task.client.app.store.get([job.id])), None)
+        if (state := visible_state(attempt.worker, job.claim, row)) is State.SUCCEEDED:
+            attempt.confirm_finished()
+        return state is not State.RUNNING
+
+    def _successes(self) -> dict[Attempt, Succeeded]:
+        attempt, call = self._attempt, self._attempt.batch
+        items = [attempt] if call is None else call.passed
+        if not attempt.task.keep_result:
+            return dict.fromkeys(items, SUCCEEDED)
+        values = [self._value] * len(items) if call is None or self._value is None else self._value
+        return {item: success_with(item.task, item.job, value) for item, value in zip(items, values, strict=True)}

@@ -1,0 +1,146 @@
+"""The connection of an `@app.transaction`, through which sync and async callers in any thread send jobs and messages."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import AsyncIterator, Callable, Coroutine
+from contextlib import asynccontextmanager
+from typing import Any, TypeVar
+
+from rota._utils.loops import running_loop
+from rota.errors import ConfigError, NotSupported
+from rota.stores.base import Store
+from rota.stores.base.dialect import Dialect, Steps, WrongDatabase
+from rota.stores.fallback import implements
+from rota.stores.sql.transactional import begin_steps
+from rota.stores.transactions import arun_steps, run_steps
+from rota.stores.transactions.adapter import Deferring, TwoWayAdapter, Watch
+from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.stores.transactions.uncommitted import Uncommitted
+
+T = TypeVar("T")
+
+
+class DeclaredConnection(TwoWayAdapter):
+    """Wraps the adapter of a connection. `check_open` raises once the caller may no longer use the transaction.
+
+    The coroutines never yield if the connection is `blocking`.
+    """
+
+    def __init__(self, adapter: Any, name: str, check_open: Callable[[], None]) -> None:
+        self.name = name
+        self.native = adapter.native
+        self.blocking = not hasattr(adapter, "arun")
+        self._adapter = adapter
+        self._check_open = check_open
+        self._loop = running_loop()
+
+    @property
+    def system(self) -> str:
+        return str(self._adapter.system)
+
+    async def begin(self) -> Watch | None:
+        """Begin a transaction unless one is open. Return `None` if the connection commits each statement."""
+        watch: Watch | None = self._adapter.begin() if self.blocking else await self._adapter.abegin()
+        return watch
+
+    async def join(self, store: Store) -> bool:
+        """Return whether the store is in this database, and if so, prepare the transaction for its record."""
+        if not (implements(store, "prepare_steps") and implements(store, "finish_after")):
+            return False
+        try:
+            await self.execute(store, begin_steps(self.system))
+        except (WrongDatabase, NotSupported):
+            return False
+        return True
+
+    async def execute(self, store: Store, steps: Steps[T]) -> T:
+        async with self.locked():
+            return run_steps(store, self._adapter, steps) if self.blocking else await arun_steps(store, self._adapter, steps)
+
+    async def flush(self) -> None:
+        """Send the writes that a SQLAlchemy session has kept back."""
+        if (flush := getattr(self.native, "flush", None)) is not None and (flushing := flush()) is not None:
+            await flushing
+
+    @asynccontextmanager
+    async def locked(self) -> AsyncIterator[None]:
+        """Wait for the call that is using the connection."""
+        if self.blocking:
+            with connection_lock(self.native):
+                yield
+        else:
+            async with aconnection_lock(self.native):
+                yield
+
+    def check(self, dialect: Dialect) -> None:
+        self._call("check", dialect)
+
+    def run(self, steps: Steps[T], dialect: Dialect) -> T:
+        result: T = self._call("run", steps, dialect)
+        return result
+
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        transaction: Uncommitted | None = self._call("follow", in_test=in_test)
+        return transaction
+
+    async def acheck(self, dialect: Dialect) -> None:
+        await self._acall("check", dialect)
+
+    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
+        result: T = await self._acall("run", steps, dialect)
+        return result
+
+    async def afollow(self, *, in_test: bool) -> Uncommitted | None:
+        transaction: Uncommitted | None = await self._acall("follow", in_test=in_test)
+        return transaction
+
+    def _call(self, method: str, *args: object, **options: object) -> Any:
+        if self.blocking:
+            with connection_lock(self.native):
+                self._check_open()
+                return getattr(self._adapter, method)(*args, **options)
+        if self._loop is None or self._loop is running_loop():
+            raise ConfigError(
+                f"{self.name} is open and asynchronous, so a blocking call cannot join it on the event loop: await the async "
+                "variant, such as aenqueue, apost or asignal"
+            )
+        from asyncio import run_coroutine_threadsafe
+
+        return run_coroutine_threadsafe(self._when_free(self._acall(method, *args, **options)), self._loop).result()
+
+    async def _when_free(self, call: Coroutine[Any, Any, T]) -> T:
+        async with self.locked():
+            return await call
+
+    async def _acall(self, method: str, *args: object, **options: object) -> Any:
+        """The caller holds the connection's async lock."""
+        if self.blocking:
+            return self._call(method, *args, **options)
+        self._check_open()
+        return await getattr(self._adapter, f"a{method}")(*args, **options)
+
+
+class AfterCommit(Deferring):
+    """Keeps what is sent in a transaction that the store cannot join."""
+
+    def __init__(self, name: str, watch: Watch, check_open: Callable[[], None]) -> None:
+        self.name = name
+        self.native = self
+        self._watch = watch
+        self._check_open = check_open
+        self._lock = threading.Lock()
+        self._calls: list[tuple[Callable[[], object], Callable[[], bool]]] = []
+
+    def after_commit(self, call: Callable[[], object]) -> None:
+        with self._lock:
+            self._check_open()
+            self._calls.append((call, self._watch.savepoint()))
+
+    def pending_callbacks(self) -> list[Callable[[], object]]:
+        return [call for call, _ in self._calls]
+
+    def committed(self) -> list[Callable[[], object]]:
+        """Return the calls in order, except those whose savepoint was rolled back."""
+        with self._lock:
+            return [call for call, is_kept in self._calls if is_kept()]

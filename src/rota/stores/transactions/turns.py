@@ -1,0 +1,63 @@
+"""Makes a process's declared transactions on one database wait for each other, in order.
+
+SQLite's own lock is not fair, gives up after the connection's timeout, and would block the event loop of its holder.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+
+from rota._utils.fork import in_every_child
+from rota._utils.threads import interruptible_sleep
+from rota.errors import ResourceError
+
+_PATIENCE = 60.0
+"""Seconds for which one transaction may keep the others waiting. Then they try the database's lock."""
+
+_lock = threading.Lock()
+_queues: dict[str, list[Turn]] = {}
+
+
+class Turn:
+    """One transaction's position in the queue for a database. Call `end` even if `wait` raises."""
+
+    def __init__(self, database: str) -> None:
+        self._database = database
+        self._thread = threading.current_thread()
+        self._wake: Callable[[], None] = lambda: None
+
+    async def wait(self, *, blocking: bool) -> None:
+        woken = threading.Event()
+        sleep, self._wake = (None, woken.set) if blocking else interruptible_sleep()
+        with _lock:
+            queue = _queues.setdefault(self._database, [])
+            if blocking and any(each._thread is self._thread for each in queue):
+                raise ResourceError(
+                    "get() would wait forever, because another transaction in this thread has the SQLite file's write lock: "
+                    "in an async task or step, write `await ….aget()`"
+                )
+            queue.append(self)
+        waited_for = None
+        while (first := queue[0]) not in (self, waited_for):
+            waited_for = first
+            woken.wait(_PATIENCE) if sleep is None else await sleep(_PATIENCE)
+
+    def end(self) -> None:
+        with _lock:
+            if self not in (queue := _queues.get(self._database, [])):
+                return
+            queue.remove(self)
+            if queue:
+                queue[0]._wake()
+            else:
+                del _queues[self._database]
+
+
+def _reset_after_fork() -> None:
+    global _lock
+    _lock = threading.Lock()
+    _queues.clear()
+
+
+in_every_child(_reset_after_fork)

@@ -1,0 +1,121 @@
+"""What resources and transactions need from a piece of work: a task's run, a step, a call of a batch or a hook."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, Protocol
+
+from rota._utils.threads import current_flow
+from rota.errors import ResourceError
+from rota.model import Claimed
+from rota.stores.base import Store
+from rota.stores.base.dialect import Steps
+
+if TYPE_CHECKING:
+    from rota.stores.transactions.uncommitted import Observer
+
+_OTHER_FLOW = (
+    "It was opened in another asyncio task or thread, as under gather or wait_for. If its hook cannot close elsewhere, ask for "
+    "it first in the task function or step itself."
+)
+
+
+class Openable(Protocol):
+    """A `Resource`."""
+
+    name: str
+    is_transaction: bool
+    manager: Callable[[], Any]
+
+
+class Declared(Openable, Protocol):
+    """A `Transaction`, which documents these."""
+
+    is_elsewhere: bool
+    announced: set[bool]
+
+
+class Owner(Protocol):
+    """The attempt to which the work belongs."""
+
+    job: Claimed
+    interrupted: bool
+
+    def transaction_store(self) -> tuple[Store | None, Observer | None]:
+        """Return the store that a transaction may join, if there is one, and the test that follows its transactions."""
+        ...
+
+
+class Record(Protocol):
+    """The fact that the work is done."""
+
+    async def before_commit(self, *, blocking: bool, joins: bool) -> None:
+        """Raise if the work must not commit. If the store `joins` the transaction, `steps` follows."""
+
+    def steps(self) -> Steps[None]:
+        """Write the record, or raise if the job is no longer this attempt's."""
+        ...
+
+    def is_stored(self) -> bool:
+        """Ask the store whether the record is committed. It blocks."""
+        ...
+
+
+class Guess(Protocol):
+    """What Rota infers from the value of a per-job resource; see `rota.execution.steps.legacy_resources`."""
+
+    async def why_commit_is_void(self, *, blocking: bool) -> BaseException | None: ...
+    def meets(self, what: str) -> None: ...
+
+
+def _raise(error: Exception) -> NoReturn:
+    raise error
+
+
+@dataclass(slots=True)
+class Work:
+    attempt: Owner
+    guess: Callable[[Owner, Openable, object], Guess]
+    before_transaction: Callable[[], None] = lambda: None
+    """Raises if no transaction may open now."""
+    fail: Callable[[Exception], NoReturn] = _raise
+    """Fails the attempt for a misused transaction. The task must not take that for the error of a step."""
+    veto: Callable[[], BaseException | None] = lambda: None
+    """Returns an error if the work has outlived its attempt, so that its resources must not commit."""
+
+
+class Entered(NamedTuple):
+    """A context manager that has been entered."""
+
+    value: Any
+    manager: Any
+    is_async: bool
+    flow: object
+    """The asyncio task or thread that entered it."""
+
+    @staticmethod
+    async def enter(manager: Any, *, is_async: bool) -> Entered:
+        return Entered(await manager.__aenter__() if is_async else manager.__enter__(), manager, is_async, current_flow())
+
+    async def exit(self, error: BaseException | None, name: str) -> None:
+        """Give it the error, which it cannot swallow. Raises only another."""
+        trace = None if error is None else error.__traceback__
+        details = (None, None, None) if error is None else (type(error), error, trace)
+        try:
+            await self.manager.__aexit__(*details) if self.is_async else self.manager.__exit__(*details)
+        except BaseException as raised:
+            if raised is not error:
+                raised.add_note(f"raised while closing {name}")
+                if self.flow is not current_flow():
+                    raised.add_note(_OTHER_FLOW)
+                raise
+        if error is not None:
+            error.__traceback__ = trace
+
+
+def too_late(problem: str) -> ResourceError:
+    return ResourceError(
+        f"{problem}, because the attempt or step that asks for it has ended: wait for the threads and asyncio tasks that use "
+        "it before you return"
+    )
