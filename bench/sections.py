@@ -285,6 +285,18 @@ SECTIONS = (
         unit="Throughput",
     ),
     Section(
+        "Transactions",
+        "One worker's throughput with sync jobs that each insert one row into the store's database, over psycopg or `sqlite3`.\n"
+        "A job that commits by itself runs again after a crash. With `@app.transaction`, its success is in the same commit.",
+        "transactions",
+        rota_only=(
+            Figure("Jobs per second that commit by themselves", "transactions own", "{:,.0f}"),
+            Figure("With `@app.transaction`", "transactions declared", "{:,.0f}"),
+            Figure("Ratio", "transactions share", RATIO),
+        ),
+        unit="Throughput",
+    ),
+    Section(
         "Durable steps",
         "Jobs whose steps add one to a number, on one worker. Both libraries commit each step to disk before the next starts.\n"
         "One job has 1,000 steps, 16 concurrent jobs have 100 each, and 500 queued jobs have one each. A signal is timed from\n"

@@ -36,6 +36,7 @@ from bench.measures import (
     steady,
     steps,
     throughput,
+    transactions,
     typical,
     workflows,
 )
@@ -57,6 +58,7 @@ MEASURES: tuple[Measure, ...] = (
     queues.MEASURE,
     fair.MEASURE,
     batches.MEASURE,
+    transactions.MEASURE,
     herd.MEASURE,
     *fleet.MEASURES,
     heavy.MEASURE,

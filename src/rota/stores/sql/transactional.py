@@ -17,10 +17,9 @@ from rota.stores.sql.signals import add_links_call
 from rota.stores.sql.workflows import mark_steps, refusal_steps
 
 
-def begin_steps(system: str) -> Steps[None]:
-    """On SQLite, take the write lock. A transaction that reads first could not get it later, as workers write all the time."""
-    if system == "sqlite":
-        yield "lock_file", {}
+def lock_steps() -> Steps[None]:
+    """Take SQLite's write lock. A transaction that reads first could not get it later, because workers write all the time."""
+    yield "lock_file", {}
 
 
 def finish_steps(

@@ -89,6 +89,17 @@ def run_steps(store: Store, adapter: ConnectionAdapter, steps: Steps[T]) -> T:
     Raises `WrongDatabase`, a `ConfigError`, if the connection is not to the store's database, and `NotSupported` if the store
     cannot join a transaction.
     """
+    dialect = checked_dialect(store, adapter)
+    return adapter.run(_wrapped(steps, dialect), dialect)
+
+
+async def arun_steps(store: Store, adapter: AsyncConnectionAdapter, steps: Steps[T]) -> T:
+    dialect = await achecked_dialect(store, adapter)
+    return await adapter.arun(_wrapped(steps, dialect), dialect)
+
+
+def checked_dialect(store: Store, adapter: ConnectionAdapter) -> Dialect:
+    """Return the store's dialect if the connection is to its database. Raises like `run_steps`."""
     try:
         dialect = _dialect(store, adapter)
         try:
@@ -99,10 +110,10 @@ def run_steps(store: Store, adapter: ConnectionAdapter, steps: Steps[T]) -> T:
     except (WrongDatabase, NotSupported):
         _check_not_declared(store, adapter)
         raise
-    return adapter.run(_wrapped(steps, dialect), dialect)
+    return dialect
 
 
-async def arun_steps(store: Store, adapter: AsyncConnectionAdapter, steps: Steps[T]) -> T:
+async def achecked_dialect(store: Store, adapter: AsyncConnectionAdapter) -> Dialect:
     from asyncio import to_thread
 
     try:
@@ -117,7 +128,7 @@ async def arun_steps(store: Store, adapter: AsyncConnectionAdapter, steps: Steps
     except (WrongDatabase, NotSupported):
         _check_not_declared(store, adapter)
         raise
-    return await adapter.arun(_wrapped(steps, dialect), dialect)
+    return dialect
 
 
 def _check_not_declared(store: Store, adapter: object) -> None:

@@ -12,8 +12,8 @@ from rota.errors import ConfigError, NotSupported
 from rota.stores.base import Store
 from rota.stores.base.dialect import Dialect, Steps, WrongDatabase
 from rota.stores.fallback import implements
-from rota.stores.sql.transactional import begin_steps
-from rota.stores.transactions import arun_steps, run_steps
+from rota.stores.sql.transactional import lock_steps
+from rota.stores.transactions import achecked_dialect, arun_steps, checked_dialect, run_steps
 from rota.stores.transactions.adapter import Deferring, TwoWayAdapter, Watch
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -49,7 +49,10 @@ class DeclaredConnection(TwoWayAdapter):
         if not (implements(store, "prepare_steps") and implements(store, "finish_after")):
             return False
         try:
-            await self.execute(store, begin_steps(self.system))
+            if self.system == "sqlite":
+                await self.execute(store, lock_steps())
+            else:
+                checked_dialect(store, self._adapter) if self.blocking else await achecked_dialect(store, self._adapter)
         except (WrongDatabase, NotSupported):
             return False
         return True

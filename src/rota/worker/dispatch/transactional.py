@@ -7,7 +7,7 @@ import logging
 from rota._utils.clock import monotonic
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt
-from rota.model import Outcome, Succeeded
+from rota.model import Outcome, Settled, Succeeded
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.shared.completion import has_succeeded
@@ -95,16 +95,21 @@ class TransactionalCompletions:
 
     def _write(self, worker: str, outcomes: list[EndedAttempt]) -> None:
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
-        settled = extended(self._store).finish_after(worker, completions, self._app.now())
+        done = {attempt.job.id for attempt, outcome in outcomes if _needs_no_write(attempt, outcome)}
+        settled = Settled(frozenset(), frozenset(), frozenset())
+        if rest := [each for each in completions if each.id not in done]:
+            settled = extended(self._store).finish_after(worker, rest, self._app.now())
         for (attempt, outcome), completion in zip(outcomes, completions, strict=True):
             if completion.id in settled.open:
                 self._warn_open(attempt)
                 continue
             self._unresolved.pop(attempt, None)
-            if completion.id in settled.done:
+            if completion.id in done or completion.id in settled.done:
                 log_ignored_outcome(attempt.job, outcome)
                 success = Succeeded(attempt.result)
-                self._completer.report([(attempt, success)], [self._completer.completion(attempt, success)], settled.done)
+                self._completer.report(
+                    [(attempt, success)], [self._completer.completion(attempt, success)], frozenset([completion.id])
+                )
             else:
                 self._completer.report([(attempt, outcome)], [completion], settled.counted)
 
@@ -119,6 +124,11 @@ class TransactionalCompletions:
                 attempt.job.task,
                 since,
             )
+
+
+def _needs_no_write(attempt: Attempt, outcome: Outcome) -> bool:
+    """Return whether the success is known to be committed, and leaves nothing to release or to charge."""
+    return attempt.finished and isinstance(outcome, Succeeded) and not (attempt.permits or attempt.spent)
 
 
 def is_finished(store: Store, attempt: Attempt) -> bool:
