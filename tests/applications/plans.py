@@ -46,6 +46,7 @@ class _Planner:
 
     def __init__(self, seed: int) -> None:
         self.random = rng = random.Random(seed)
+        self.transactions = random.Random(f"transactions {seed}")
         self.weights: dict[str, int] = {}
         self.names = list("abc"[: rng.randint(1, 3)])
         # Gathers enqueue task "a", so it has no steps.
@@ -64,7 +65,14 @@ class _Planner:
     def plan(self) -> Plan:
         first = self.release
         verbs = self.random.choices([*_USUAL, *3 * self.random.choices(_RARE, k=3)], k=self.random.randint(8, 30))
-        return [("deploy", first), *((verb, self.arguments(verb)) for verb in verbs)]
+        plan = [("deploy", first), *((verb, self.arguments(verb)) for verb in verbs)]
+        if self.transactions.random() < 0.5:
+            return plan
+        return [(verb, given | self.transactional() if verb == "deploy" else given) for verb, given in plan]
+
+    def transactional(self) -> Options:
+        """Draw the tasks of a release that write in an `@app.transaction`, as do their steps."""
+        return {"transactional": [name for name in self.names if self.transactions.random() < 0.8]}
 
     def some(self, chance: float, **choices: list[Any]) -> Options:
         """Draw a value for some of these options."""

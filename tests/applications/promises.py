@@ -20,6 +20,8 @@ START = datetime(2030, 1, 1, tzinfo=UTC)
 FINAL = ("succeeded", "failed", "cancelled")
 LONGEST_WAIT = 60
 """The longest `wait` that any release gives a batch."""
+RECEIPT = "receipt"
+"""The task of the jobs that transactions enqueue. They never become due, and have no `Record`."""
 
 
 @dataclass
@@ -139,6 +141,10 @@ class Promises:
         """When each of them last enqueued a job."""
         self.scheduled_runs: dict[tuple[str, str, float], str] = {}
         """The job of each run."""
+        self.committed: list[str] = []
+        """The entries of the runs, steps and batch calls that have succeeded in a transaction."""
+        self.receipts: list[str] = []
+        """The entries that had a receipt in the last listing."""
         self.deploys = 0
         self.places = count(1)
 
@@ -233,7 +239,10 @@ class Promises:
 
     def look(self, *, retrying: bool = False) -> None:
         """List the store, and check each change of state."""
-        earlier, self.rows = self.rows, {row.id: row for row in self.app.jobs(limit=1000, oldest_first=True)}
+        listed = self.app.jobs(limit=1000, oldest_first=True)
+        earlier, self.rows = self.rows, {row.id: row for row in listed if row.task != RECEIPT}
+        self.receipts = [json.loads(row.row.args)["entry"] for row in listed if row.task == RECEIPT]
+        self.check_entries(self.receipts, "enqueues")
         for id in self.rows.keys() - self.jobs.keys():
             self.jobs[id] = Record(self.rows[id].task, max_attempts=self.rows[id].max_attempts)
             self.scheduled[self.rows[id].task, json.loads(self.rows[id].row.args)["value"]] = seconds(self.rows[id].created_at)
@@ -251,6 +260,10 @@ class Promises:
                 self._check_end(job, row)
             self.check(job.ended in (None, job.status) or not job.ours, f"a job that must be {job.ended} is", job, job.status)
 
+    def check_entries(self, found: list[str], what: str) -> None:
+        extra, missing = Counter(found) - Counter(self.committed), Counter(self.committed) - Counter(found)
+        self.check(not (extra or missing), f"a transaction {what} once if its work succeeds, else never", None, extra, missing)
+
     def check_drained(self) -> None:
         """Check the store when no job is due."""
         for id, job in self.jobs.items():
@@ -262,6 +275,7 @@ class Promises:
             if self.now - (last := each.last(self.now)) < each.catch_up and "key" not in each.using:
                 self.check(self.scheduled.get(name, -NEVER) >= last, "a schedule enqueues its last run", None, name, last)
         counted = Counter({str(state): number for state, number in self.app.stats().states.items()})
+        counted["scheduled"] -= len(self.receipts)
         self.check(+counted == Counter(str(row.status) for row in self.rows.values()), "counts equal listings")
 
     def check_halted(self, ids: list[str]) -> None:

@@ -23,7 +23,7 @@ def played(plan: Plan, url: str | None) -> World:
                 pass
         elif sum(verb == "deploy" or "connection" in given for verb, given in plan) > 1:  # a store in memory cannot be shared
             url = f"sqlite:///{Path(folder, 'jobs.db')}"
-        world = World(url or "memory://", plan)
+        world = World(url or "memory://", plan, Path(folder))
         world.play()
     return world
 

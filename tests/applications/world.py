@@ -8,6 +8,7 @@ import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
 from typing import Any
 
 from applications.options import (
@@ -22,7 +23,7 @@ from applications.options import (
     timing_options,
 )
 from applications.plans import KEYS, Options, Plan
-from applications.promises import FINAL, NEVER, Promises, Record
+from applications.promises import FINAL, NEVER, RECEIPT, Promises, Record
 from rota import (
     Abandon,
     CurrentJob,
@@ -36,6 +37,7 @@ from rota import (
     current_job,
 )
 from rota.testing import drain_through
+from support import effects
 
 PAUSE = 7
 ERRORS: dict[str, Callable[[], Exception]] = {
@@ -53,8 +55,11 @@ log = logging.getLogger("applications")
 class World:
     """Use `play`. The methods from `deploy` on are the actions of a plan."""
 
-    def __init__(self, url: str, plan: Plan) -> None:
+    def __init__(self, url: str, plan: Plan, folder: Path) -> None:
         self.url, self.plan = url, list(plan)
+        self.data_url = url if url.startswith(("sqlite:", "postgres")) else f"sqlite:///{folder / 'data.db'}"
+        """The database of `@app.transaction`. Without crashes, its promise also holds with the store elsewhere."""
+        self.has_transactions = any(given.get("transactional") for _, given in plan)
         self.promises = Promises()
         self.jobs = self.promises.jobs
         self.handles: dict[int, Job[Any]] = {}
@@ -70,6 +75,9 @@ class World:
         """Carry out the plan until a promise is broken."""
         self.plan.append(("finish", {}))
         with self._apps:
+            if self.has_transactions:
+                self._query("create table effects (job text not null)")
+                self._apps.callback(self._query, "drop table effects")
             while self.plan and not self.promises.broken:
                 self._act(*self.plan.pop(0))
 
@@ -81,6 +89,8 @@ class World:
                 getattr(self, verb)(**arguments)
             if verb not in ("enqueue", "together", "jump", "pause", "wait"):
                 self.promises.look()
+            if self.has_transactions and verb in ("run", "wait", "finish"):
+                self.promises.check_entries(effects.effects(self.data_url), "writes")
         except Exception as error:
             self.promises.check(False, f"{verb} raises no {type(error).__name__}", None, error)
 
@@ -90,7 +100,8 @@ class World:
         rows = self.promises.rows
         if ids := [id for id, row in rows.items() if row.status == status] or list(rows):
             id = ids[-n % len(ids)]
-            if "size" in self.promises.specs[self.jobs[id].task]:
+            # A job that succeeds in a transaction on the store's database is listed until the next pruning.
+            if "size" in self.promises.specs[self.jobs[id].task] or self.has_transactions:
                 self.item_choices.append(self.jobs[id].value)
             with suppress(MoveRefused):
                 getattr(self, verb)(self.app.get(id), self.jobs[id], **options)
@@ -102,6 +113,9 @@ class World:
             jobs = self._begin(current_job().batch, value)
             self.item_choices.append(sorted(value))
             self._meanwhile(jobs[0], value[0])
+            fails = any(job.script for job in jobs)
+            for job in jobs:
+                self._write(job, "item", commits=not fails)
             if any(job.script[:1] == ["crash"] for job in jobs):
                 for job in jobs:
                     is_retried = job.max_attempts > 1 and (
@@ -110,7 +124,8 @@ class World:
                     is_split = len(jobs) > 1 and is_retried
                     self._end(job, "split" if is_split else "crash")
                 raise ERRORS["crash"]()
-            return [self._end(job) for job in jobs]
+            is_rolled_back = fails and name in self.transactional
+            return [self._end(job, "again" if is_rolled_back and not job.script else None) for job in jobs]
 
         def single(value: str) -> str:
             [job] = self._begin([current_job()], [value])
@@ -119,13 +134,33 @@ class World:
             self._meanwhile(job, value)
             if job.script[:1] == ["continue"] and not job.using.get("output"):
                 self._continue(job, value)
-            job.last_log = f"run {job.runs}", spec.get("job_logs", "off")
+            mode = spec.get("job_logs", "off")
+            if mode == "all" and spec.get("keep_succeeded", self.retention.get("keep_succeeded")) == 0:
+                mode = "failed"  # a success in a transaction is listed until the next pruning, but saves no log
+            job.last_log = f"run {job.runs}", mode
             log.warning(job.last_log[0])
+            self._write(job, "task", commits=not job.script)
             if isinstance(outcome := self._end(job), Exception):
                 raise outcome
             return outcome
 
         return self.app.batch(**options)(batch) if "size" in options else self.app.task(single, **options)
+
+    def _db(self) -> Iterator[effects.Connection]:
+        with effects.transaction(self.data_url) as connection:
+            yield connection
+
+    def _query(self, statement: str) -> None:
+        with effects.transaction(self.data_url) as connection:
+            connection.execute(statement)
+
+    def _write(self, job: Record, work: str, *, commits: bool = True) -> None:
+        """If the task has a transaction, write an entry in it and enqueue a receipt. `commits` is what must become of both."""
+        if job.task in self.transactional:
+            entry = f"{job.value}, run {job.runs}, {work}"
+            effects.note_effect(self.db.get(), entry)
+            self.app.named(RECEIPT).using(queue=RECEIPT, delay="3650d").enqueue(entry=entry)
+            self.promises.committed += [entry] * commits
 
     def _begin(self, running: Sequence[CurrentJob], values: list[str]) -> list[Record]:
         promises = self.promises
@@ -182,7 +217,12 @@ class World:
             got = [result and result.rpartition("#")[0] for result in results]
             promises.check(got == values, "a gather gets its jobs' results", job, results)
         else:
-            current.step(name, lambda: promises.check(name not in job.steps, "a saved step runs once", job, name))
+
+            def call() -> None:
+                promises.check(name not in job.steps, "a saved step runs once", job, name)
+                self._write(job, name)
+
+            current.step(name, call)
         if name not in job.steps:
             job.attempts, job.steps[name] = 0, promises.now
 
@@ -207,6 +247,7 @@ class World:
             failed = [step for step in current.steps() if step.kind == "attempt"]
             is_due = all(step.until is not None and step.until <= promises.clock.now for step in failed)
             promises.check(is_due and name not in job.steps, "a step is retried after its delay, until its last attempt", job)
+            self._write(job, f"{name} {len(failed)}", commits=len(failed) >= 2)
             if len(failed) < 2:
                 job.latest = promises.now + PAUSE
                 raise ConnectionError(len(failed) + 1)
@@ -247,6 +288,9 @@ class World:
             job.ended = "succeeded"
             job.results.append(f"{job.value}#{len(job.results)}")
             return job.results[-1]
+        if how == "again":  # another item has rolled its writes back, and it uses no attempt
+            job.ended, job.earliest, job.latest = "cancelled" if job.cancelling else None, now, now
+            return "rolled back"
         if how == "split":  # it uses no attempt, and a last one has no backoff
             due = now if job.attempts == job.max_attempts - 1 else now + self.promises.specs[job.task].get("retry", 5)
             job.ended, job.earliest, job.latest = "cancelled" if job.cancelling else None, due, due
@@ -260,14 +304,16 @@ class World:
         job.earliest = job.latest = now + (pause or 0)
         return ERRORS[how]()
 
-    def deploy(self, specs: dict[str, Options], defaults: Options | None = None, **retention: int) -> None:
+    def deploy(
+        self, specs: dict[str, Options], defaults: Options | None = None, transactional: Sequence[str] = (), **retention: int
+    ) -> None:
         promises, defaults = self.promises, defaults or {}
         app = Rota(self.url, clock=promises.clock, history=False, defaults=task_options(defaults), **retention)
         self.app = promises.app = self._apps.enter_context(app)
         promises.specs = {name: effective(spec, defaults) for name, spec in specs.items()}
         promises.saved_up, promises.deploys = {}, promises.deploys + 1
         self.tasks = {name: self._declare(name, declared_options(name, spec, defaults)) for name, spec in specs.items()}
-        self.retention = retention
+        self.retention, self.transactional, self.db = retention, transactional, app.transaction(self._db)
 
     def enqueue(self, n: int, task: str, script: list[str], after: Sequence[int] = (), **using: Any) -> None:
         promises, now, spec = self.promises, self.promises.now, self.promises.specs[task]
