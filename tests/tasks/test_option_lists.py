@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from rota import Rota
 from rota.cli.commands.send import send
-from rota.django.task import RotaTask
+from rota.django.task_class import RotaTask
 from rota.http import option_schemas
 from rota.http.access import OPTIONS
 from rota.http.enqueue import CallOptions

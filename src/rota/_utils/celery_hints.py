@@ -8,7 +8,10 @@ from typing import Any, Literal, NoReturn, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
-Place = Literal["task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint"]
+Place = Literal[
+    "task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint",
+    "django task", "django using", "django declaration",
+]  # fmt: skip
 
 _SIGNATURE = "enqueue the job itself, and chain jobs with"
 _HINTS: dict[Place, dict[str, str]] = {
@@ -67,12 +70,32 @@ _OTHERS: dict[Place, dict[str, str]] = {
     "blueprint": dict.fromkeys(("queue", "priority", "timeout", "max_attempts"), "put it in defaults={…}"),
 }
 """Keywords that other libraries have."""
+_HINTS["django task"] = _HINTS["task"] | {
+    "apply_async": "use task.using(run_after=…, queue_name=…).enqueue(…), which takes the task's arguments directly"
+}
+_HINTS["django using"] = {"countdown": "use run_after=timedelta(seconds=…)", "eta": "use run_after="}
+_HINTS["django declaration"] = _HINTS["declaration"] | {"ignore_result": "omit it, because Django keeps every result"}
+_OTHERS["django using"] = _OTHERS["using"] | {
+    "delay": "use run_after=timedelta(…)",
+    "run_at": "use run_after=",
+    "queue": "use queue_name=",
+}
+_OTHERS["django declaration"] = _OTHERS["declaration"] | {
+    "queue": "use queue_name=",
+    "keep_result": "omit it, because Django keeps every result",
+}
 
 
 def celery_hint(place: Place, names: Iterable[str]) -> str:
     """Return a sentence for each name that is Celery's, to append to an error message, or an empty string."""
     hints = _HINTS.get(place, {})
     return " ".join(f"{name!r} is from Celery: {hints[name]}." for name in names if name in hints)
+
+
+def keyword_hint(place: Place, names: Iterable[str]) -> str:
+    """Like `celery_hint`, also for the keywords of other libraries."""
+    others, names = _OTHERS.get(place, {}), list(names)
+    return celery_hint(place, names) or " ".join(f"For {name!r}, {others[name]}." for name in names if name in others)
 
 
 def hint_keywords(place: Place) -> Callable[[F], F]:

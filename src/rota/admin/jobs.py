@@ -26,6 +26,7 @@ from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
 from rota.stores.shared import streaks
+from rota.tasks.conversion import optional_task_name
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -54,21 +55,21 @@ Guard = Callable[[], AbstractContextManager[object]]
 
 
 def where(
-    status: str | Sequence[str] | None = None, queue: str | None = None, task: str | None = None, key: str | None = None
+    status: str | Sequence[str] | None = None, queue: str | None = None, task: object = None, key: str | None = None
 ) -> Where:
     """Build a job filter. Raises `ConfigError` for an unknown status or an invalid name.
 
     >>> where("failed", queue="mail").states
     (<State.FAILED: 'failed'>,)
     """
-    for kind, name in (("queue", queue), ("task", task), ("key", key)):
+    for kind, name in (("queue", queue), ("key", key)):
         if name is not None:
             check_name(kind, name)
     try:
         names = (status,) if isinstance(status, str) else tuple(status or ())
     except TypeError as error:
         raise ConfigError(f"status={brief(status)}: pass one of {', '.join(State)}, or a list of them") from error
-    return Filter(tuple(_state(name) for name in names), queue, task, key)
+    return Filter(tuple(_state(name) for name in names), queue, optional_task_name(task), key)
 
 
 def find(store: Store, which: Where, limit: int, before: str | None = None, queues: Iterable[str] = ()) -> list[JobRow]:
@@ -112,7 +113,7 @@ def change(
     changes none. With `keep_signals`, the signals of those steps stay.
     """
     check_from_step(from_step, fresh, keep_signals)
-    transition, ids = check_transition(transition), _check_ids(ids)
+    transition, ids = check_transition(transition), check_ids(ids)
     refused = before_change(store, transition, [id for id in ids if is_id(id)], now, only)
     valid = [id for id in ids if is_id(id) and id not in refused]
     if fresh and transition is Transition.RETRY:
@@ -233,7 +234,7 @@ def check_transition(transition: Transition) -> Transition:
     return Transition(transition)
 
 
-def _check_ids(ids: Sequence[str]) -> list[str]:
+def check_ids(ids: Sequence[str]) -> list[str]:
     message = "pass a list of job ids, for example [job.id]"
     if isinstance(ids, str | bytes) and ids:
         raise ConfigError(f"ids={brief(ids)}: {message}")

@@ -54,6 +54,7 @@ from rota.stores.shared.url import choose_url, mark_explicit_none
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
+from rota.tasks.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.decorators import is_coroutine_function
 from rota.tasks.events import Event
 from rota.tasks.fairness import FairKey
@@ -113,7 +114,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
-TaskOrName = Task[..., Any, Any] | NamedTask | str
+TaskOrName = Task[..., Any, Any] | NamedTask | ForeignTask | str
 
 _OMITTED = object()
 
@@ -361,7 +362,7 @@ class Rota:
         return NamedTask(self._client, name)
 
     def within(self, connection: UserConnection) -> ConnectionScope:
-        """Transaction scope: enqueue every job of this app on your own connection, as `using(connection=…)` does.
+        """Transaction scope: enqueue and change this app's jobs on your own connection, as `using(connection=…)` does.
 
         Use `with app.within(connection):`, or `async with` for an async connection. The scope covers this thread and coroutines
         started inside the block, until the block exits. It does not begin or end a transaction, so nest it in your own.
@@ -804,7 +805,7 @@ class Rota:
         *,
         status: str | Sequence[str] | None = None,
         queue: str | None = None,
-        task: str | None = None,
+        task: TaskOrName | None = None,
         key: str | None = None,
         limit: int = 50,
         before: str | None = None,
@@ -819,6 +820,7 @@ class Rota:
 
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
+        task = optional_task_name(task)
         rows = admin.jobs.find(self._admin_store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
         if search is not None or failing or oldest_first:  # `find` has validated the rest
             wanted = admin.Search(admin.jobs.where(status).states, queue, task, key, query=search, failing=failing)
@@ -983,7 +985,7 @@ class Rota:
     ) -> list[admin.LastingKey]:
         """List the unique keys that outlast their jobs and have not expired: all, those of a task, or one."""
         store, now = self._client.key_store()
-        return admin.lasting_keys.held(store, None if task is None else schedule_edits.task_name(task), key, limit, now)
+        return admin.lasting_keys.held(store, optional_task_name(task), key, limit, now)
 
     alasting_keys = async_variant(lasting_keys)
 
@@ -997,7 +999,7 @@ class Rota:
         """
         check_may_write("releases a key")
         store, now = self._client.key_store()
-        return admin.lasting_keys.release(store, schedule_edits.task_name(task), key, now)
+        return admin.lasting_keys.release(store, task_name(task), key, now)
 
     arelease_key = async_variant(release_key)
 
@@ -1026,7 +1028,7 @@ class Rota:
         and `name` select exactly, and `search` finds a part of either, in any case. For pages, pass a `limit`, and the task and
         name of the last schedule as `after`.
         """
-        wanted = admin.schedules.Selection(None if task is None else schedule_edits.task_name(task), name, search, after, limit)
+        wanted = admin.schedules.Selection(optional_task_name(task), name, search, after, limit)
         return admin.schedules.schedules(self._admin_store, self.schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
@@ -1078,9 +1080,7 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self._admin_store
-        job = admin.schedules.extra_run(
-            store, self.schedule_registry, schedule_edits.task_name(task), name, self.now(), self.tasks
-        )
+        job = admin.schedules.extra_run(store, self.schedule_registry, task_name(task), name, self.now(), self.tasks)
         return self._client.enqueue([job])[0]
 
     arun_schedule = async_variant(run_schedule)
@@ -1151,7 +1151,14 @@ class Rota:
         A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
         """
         changed = admin.bulk.change_all(
-            self._admin_store, move, where, self.settings.kept, self.now(), tell, self._queues(), before
+            self._client.joined_store() or self._admin_store,
+            move,
+            where,
+            self.settings.kept,
+            self.now(),
+            tell,
+            self._queues(),
+            before,
         )
         if move == Transition.RETRY:
             admin.followers.warn_of_stranded(self._admin_store, changed)
@@ -1173,7 +1180,14 @@ class Rota:
         """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
         changes = edit_of(queue, priority, delay, run_at)
         return admin.bulk.change_all(
-            self._admin_store, changes, where, self.settings.kept, self.now(), tell, self._queues(), before
+            self._client.joined_store() or self._admin_store,
+            changes,
+            where,
+            self.settings.kept,
+            self.now(),
+            tell,
+            self._queues(),
+            before,
         )
 
     aedit_all = async_variant(edit_all)
@@ -1216,14 +1230,14 @@ class Rota:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self._admin_store, name := schedule_edits.task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._admin_store, name := task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(self, name))
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return admin.queues.resume_task(self._admin_store, schedule_edits.task_name(task), self.now())
+        return admin.queues.resume_task(self._admin_store, task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
@@ -1321,7 +1335,7 @@ class Rota:
         *,
         step: admin.history.Step | None = None,
         queue: str | None = None,
-        task: str | None = None,
+        task: TaskOrName | None = None,
     ) -> admin.Series:
         """Return outcomes, run times, wait times and queue depth over time, for everything or for a queue or task.
 
@@ -1340,7 +1354,7 @@ class Rota:
         [('default', 1)]
         >>> app.close()
         """
-        return admin.history.series(self._admin_store, since, step, queue, task, self.now())
+        return admin.history.series(self._admin_store, since, step, queue, optional_task_name(task), self.now())
 
     ahistory = async_variant(history)
 
@@ -1350,10 +1364,10 @@ class Rota:
         since: float | timedelta | str = DAY,
         *,
         queue: str | None = None,
-        task: str | None = None,
+        task: TaskOrName | None = None,
     ) -> list[admin.Summary]:
         """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
-        return admin.history.summaries(self._admin_store, by, since, queue, task, self.now())
+        return admin.history.summaries(self._admin_store, by, since, queue, optional_task_name(task), self.now())
 
     ahistory_by = async_variant(history_by)
 

@@ -52,7 +52,7 @@ from rota.tasks.schedules import Entry, warn_of_misleading_step
 if TYPE_CHECKING:
     from rota import admin
     from rota._utils import awaited
-    from rota.app import messages, schedules, signal_sender
+    from rota.app import changes, messages, schedules, signal_sender
     from rota.app import step_scope as step_scopes
     from rota.execution import eager
     from rota.execution import eager_workflows as workflows
@@ -62,6 +62,7 @@ if TYPE_CHECKING:
 else:
     admin = LazyModule("rota.admin")
     awaited = LazyModule("rota._utils.awaited")
+    changes = LazyModule("rota.app.changes")
     messages = LazyModule("rota.app.messages")
     schedules = LazyModule("rota.app.schedules")
     signal_sender = LazyModule("rota.app.signal_sender")
@@ -84,6 +85,8 @@ class Client:
 
     test_transactions: Observer | None = None
     """Set by `rota.testing.fresh_store`."""
+    load_hooks: Callable[[], None] | None = None
+    """Set by a framework that imports the app's modules, and so its enqueue hooks, at first use."""
 
     def __init__(self, app: App) -> None:
         self.app = app
@@ -108,7 +111,7 @@ class Client:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
         if running_loop() is not None:
             awaited.refuse_await()
-        check_may_write("enqueues a job")
+        self._before_hooks("enqueues a job")
         if self.hooks.has_enqueue and batch is not None:
             with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
                 return _reported(hooked, self._enqueue(hooked.stamp_all(jobs), connection))
@@ -118,7 +121,7 @@ class Client:
         return self._enqueue(jobs, connection)
 
     async def aenqueue(self, job: NewJob, connection: object = None) -> Job[Any]:
-        check_may_write("enqueues a job")
+        self._before_hooks("enqueues a job")
         if not self.hooks.has_enqueue:
             return await self._aenqueue(job, connection)
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job) as hooked:
@@ -128,12 +131,17 @@ class Client:
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
-        check_may_write("enqueues a job")
+        self._before_hooks("enqueues a job")
         keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
         if not self.hooks.has_enqueue or batch is None:
             return await self._aenqueue_many(jobs, connection, keyed)
         with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
             return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection, keyed))
+
+    def _before_hooks(self, action: str) -> None:
+        check_may_write(action)
+        if self.load_hooks is not None:
+            self.load_hooks()
 
     def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         connection = self._connection_or_scope(connection)
@@ -347,41 +355,50 @@ class Client:
         fresh: bool = False,
         from_step: str | None = None,
         keep_signals: bool = False,
-        only: Sequence[State] = (),
     ) -> list[Changed]:
+        def change(store: Store, ids: Sequence[str]) -> list[Changed]:
+            kept, now = self.app.settings.kept, self.app.now()
+            changed = admin.jobs.change(
+                store, move, ids, kept, now, fresh=fresh, from_step=from_step, keep_signals=keep_signals
+            )
+            if move == Transition.RETRY:
+                admin.followers.warn_of_stranded(store, changed)
+            return changed
+
+        return self._change(admin.jobs.check_transition(move), ids, change)
+
+    def cancel_own(self, ids: Sequence[str], only: Sequence[State] = ()) -> None:
+        """Cancel the jobs of a gather or a map, outside any transaction."""
         self._check_can_change()
-        self._join_test(ids)
-        changed = admin.jobs.change(
-            self.app.store,
-            move,
-            ids,
-            self.app.settings.kept,
-            self.app.now(),
-            only,
-            fresh=fresh,
-            from_step=from_step,
-            keep_signals=keep_signals,
-        )
-        if move == Transition.RETRY:
-            admin.followers.warn_of_stranded(self.app.store, changed)
-        return changed
+        admin.jobs.change(self.app.store, Transition.CANCEL, ids, self.app.settings.kept, self.app.now(), only)
 
     def retry_with_followers(
         self, id: str, *, fresh: bool = False, from_step: str | None = None, keep_signals: bool = False
     ) -> Changed:
-        self._check_can_change()
-        if not is_id(id):
-            return Changed(id, None, None)
-        given, revived = admin.followers.retry_with_followers(
-            self.app.store, [id], self.app.now(), fresh=fresh, from_step=from_step, keep_signals=keep_signals
-        )
-        admin.followers.warn_of_stranded(self.app.store, given, revived)
-        return given[0]
+        def change(store: Store, ids: Sequence[str]) -> list[Changed]:
+            if not is_id(id):
+                return [Changed(id, None, None)]
+            given, revived = admin.followers.retry_with_followers(
+                store, ids, self.app.now(), fresh=fresh, from_step=from_step, keep_signals=keep_signals
+            )
+            admin.followers.warn_of_stranded(store, given, revived)
+            return given[:1]
+
+        return self._change(Transition.RETRY, [id], change)[0]
 
     def edit(self, wanted: Edit, ids: Sequence[str]) -> list[Changed]:
+        return self._change(Transition.EDIT, ids, lambda store, ids: admin.jobs.edit(store, wanted, ids, self.app.now()))
+
+    def _change(self, move: Transition, ids: Sequence[str], change: changes.Change) -> list[Changed]:
         self._check_can_change()
         self._join_test(ids)
-        return admin.jobs.edit(self.app.store, wanted, ids, self.app.now())
+        if (connection := self.joined_connection(None)) is None:
+            return change(self.app.store, ids)
+        return changes.apply(self, connection, move, ids, change)
+
+    def joined_store(self) -> Store | None:
+        """Return the store for a bulk change, if the caller has a transaction."""
+        return None if (connection := self.joined_connection(None)) is None else changes.joined_store(self, connection)
 
     def read_result(self, task: str, text: str) -> Any:
         """Decode a stored result to the task's declared type, or to plain JSON values if the task is not declared here."""
@@ -471,7 +488,7 @@ class Client:
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Iterator[tuple[messages.PostToKey, Callable[[Inserted | Job[Any] | None], Job[Any] | None]]]:
         """Surround a post to a key with the enqueue hooks. Yield it with a function that turns its result into a handle."""
-        check_may_write("posts a message")
+        self._before_hooks("posts a message")
         connection = self.joined_connection(connection)
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job) if self.hooks.has_enqueue else nullcontext() as hooked:
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
@@ -52,7 +52,8 @@ class Packages:
     """Thread-safe without a lock, which could deadlock with the import system's own."""
 
     def __init__(self) -> None:
-        self.pending: tuple[str, ...] = ()
+        self.pending: tuple[str | Callable[[], bool], ...] = ()
+        """The names of packages, and a framework's functions that import modules and return whether they are done."""
         self._thread = threading.local()
 
     def add(self, name: object) -> None:
@@ -62,17 +63,15 @@ class Packages:
 
     def load(self) -> None:
         """Import the pending packages and their task modules. After an error, the next call tries again."""
-        if getattr(self._thread, "deferred", False):
+        if not self.pending or getattr(self._thread, "deferred", False):
             return
-        from importlib.resources import files  # slow to import, and few apps need it
-
         with self.deferred():
-            while self.pending:
-                name = self.pending[0]
-                if hasattr(package := import_module(name), "__path__"):
-                    for module in _task_modules(name, files(package)):
-                        import_module(module)
-                self.pending = tuple(other for other in self.pending if other != name)
+            unfinished: list[object] = []
+            while name := next((each for each in self.pending if each not in unfinished), None):
+                if _import_package(name) if isinstance(name, str) else name():
+                    self.pending = tuple(other for other in self.pending if other != name)
+                else:
+                    unfinished.append(name)
 
     @contextmanager
     def deferred(self) -> Iterator[None]:
@@ -107,6 +106,15 @@ class _AfterImports:
 def is_task_module(module: str, package: str) -> bool:
     """Return whether including the package covers this module: it is the package, or in a `tasks` module of it."""
     return module == package or (module.startswith(f"{package}.") and "tasks" in module.split(".")[package.count(".") :])
+
+
+def _import_package(name: str) -> bool:
+    from importlib.resources import files  # slow to import, and few apps need it
+
+    if hasattr(package := import_module(name), "__path__"):
+        for module in _task_modules(name, files(package)):
+            import_module(module)
+    return True
 
 
 def _task_modules(package: str, folder: Traversable) -> Iterator[str]:

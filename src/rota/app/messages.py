@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rota._utils.clock import Duration, to_duration
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
-from rota.app.signal_sender import MAX_PAYLOADS, DeferredSignal
+from rota.app.signal_sender import MAX_PAYLOADS
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
 from rota.errors import NotSupported, PayloadTooLarge
@@ -27,6 +27,7 @@ from rota.stores.fallback import check_options, extended
 from rota.stores.sql import envelopes
 from rota.stores.sql.messages import post_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
+from rota.stores.transactions.deferred import DeferredCall
 from rota.stores.transactions.enqueue import remember
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -65,7 +66,7 @@ class Post:
             return False
         if (state := next((row.state for row in store.get([job])), None)) is not None and state.final:
             raise message_refused(job, state)
-        after_commit(DeferredSignal(self._send_to, job, adapter))
+        after_commit(DeferredCall(store, adapter, "message was not sent", self._send_to, [job]))
         return True
 
     async def asend(self) -> bool:
@@ -128,8 +129,11 @@ class PostToKey:
             if after_commit is None:
                 raise
         # A Django transaction in another database. As for an enqueue, the result cannot show whether the key is taken.
-        after_commit(DeferredSignal(lambda _: self._send_alone() is not None, self._message.job, adapter))
-        return Inserted(self._message.job)
+        after_commit(
+            deferred := DeferredCall(store, adapter, "message was not sent", lambda _: self._send_alone(), [self._message.job])
+        )
+        self._client.app.lazy_store.open_for_transaction()  # under Django's `TestCase`, this posts it
+        return deferred.result if deferred.done else Inserted(self._message.job)
 
     async def asend(self) -> Inserted | None:
         client = self._client

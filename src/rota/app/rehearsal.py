@@ -119,8 +119,7 @@ class _Rehearsal:
         """Decode the arguments, with the outputs of other jobs once those have finished."""
         try:
             text = job.args if row.waits else filled_arguments(task.client, job)
-            task.signature.decode_to_run(text)
-            task.signature.by_name(text)  # Django's tasks do not bind when they decode
+            task.signature.check_job(text, job.args, job.context)
         except Suspend as suspend:
             return Finding(Verdict.UNJUDGED, str(suspend))
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything

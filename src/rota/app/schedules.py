@@ -13,7 +13,7 @@ from rota._utils.clock import Micros
 from rota.app.client_protocol import ClientProtocol
 from rota.app.together import Together
 from rota.codec.json_values import check_size
-from rota.errors import ConfigError, NotSupported
+from rota.errors import NotSupported
 from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules import schedule_changes
 from rota.rules.options import UNNAMED, check_name, new_job
@@ -31,7 +31,9 @@ from rota.stores.transactions import (
     run_steps,
     sync_adapter,
 )
+from rota.stores.transactions.deferred import DeferredCall
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
+from rota.tasks.conversion import task_name
 from rota.tasks.stored_schedules import TaskOptions
 
 log = logging.getLogger("rota")
@@ -121,7 +123,7 @@ class ScheduleEdit:
                 raise
         # A Django transaction in another database. The preview reports bad input while it can still roll back.
         self.preview()
-        after_commit(self._apply_alone)
+        after_commit(DeferredCall(app.store, adapter, "schedule was not changed", self._apply_alone))
         return self._would_change
 
     async def aapply(self) -> bool:
@@ -145,11 +147,3 @@ def _warn_of_replacement(task: str) -> None:
         'its own, as in Cron(…, name="user-7"), or write Cron(…, name="default") if this is intended',
         task,
     )
-
-
-def task_name(task: object) -> str:
-    """Return the name of a task, which may be given by its name, or be one of Django's."""
-    name = task if isinstance(task, str) else getattr(task, "module_path", None) or getattr(task, "name", None)
-    if not isinstance(name, str):
-        raise ConfigError(f"{task!r} is not a task: pass the task, without `using`, or its name")
-    return check_name("task", name)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable
 
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
 from rota.app.together import Together
 from rota.codec.untyped import encode_value
-from rota.errors import JobNotFound, MoveRefused, NotSupported, PayloadTooLarge
+from rota.errors import NotSupported, PayloadTooLarge
 from rota.model import State
 from rota.rules.dependencies import KEEPS_SIGNALS, is_replaceable, signal_refused
 from rota.rules.options import check_flag, check_name
@@ -19,13 +18,11 @@ from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
 from rota.stores.sql.signals import early_bytes_steps, signal_steps, wait_links_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import DeferredInsert
+from rota.stores.transactions.deferred import DeferredCall
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
 from rota.tasks.job import not_found
 from rota.tasks.saved_steps import read_signal
-
-log = logging.getLogger("rota")
 
 MAX_PAYLOADS = 10
 """The signals that a job has not asked for may be this many times as large as `max_payload`."""
@@ -80,7 +77,7 @@ class Signal:
                 return False
             timeouts += 1
         self._check_size(extended(store).early_signal_bytes(self._job, wait))
-        after_commit(DeferredSignal(self._send_to, self._job, adapter))
+        after_commit(DeferredCall(store, adapter, "signal was not sent", self._send_to, [self._job]))
         return not timeouts or self._has_begun(signals, wait)
 
     async def asend(self) -> bool:
@@ -143,22 +140,3 @@ class Signal:
                 f"job {self._job} cannot take the signal {self._name!r}: the signals that it has not asked for "
                 f"would exceed {limit:,} bytes; send it when the job waits for it, send less, or raise max_payload"
             )
-
-
-class DeferredSignal:
-    """An `on_commit` callback that sends a signal or message whose transaction is in another database."""
-
-    def __init__(self, send: Callable[[str], bool], job: str, adapter: object) -> None:
-        self._send: Callable[[str], bool] | None = send
-        self._job = job
-        pending: Callable[[], list[object]] = getattr(adapter, "pending_callbacks", list)
-        self._inserts = [each for each in pending() if isinstance(each, DeferredInsert)]
-        """If one of them finds the job's key taken, the job that holds it is meant."""
-
-    def __call__(self) -> None:
-        try:
-            if self._send is not None:
-                self._send(next((each.stored[self._job] for each in self._inserts if self._job in each.stored), self._job))
-        except (JobNotFound, MoveRefused, PayloadTooLarge) as error:  # raising would make Django skip the later callbacks
-            log.warning("the transaction committed, but its signal or message was not sent: %s", error)
-        self._send = None  # a test can call it more than once

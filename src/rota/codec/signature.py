@@ -136,6 +136,14 @@ class Signature:
         """Decode a payload from outside the program, which must fit the parameters even where `decode` is lenient."""
         return self.decode(text)
 
+    def check_job(self, text: str, stored: str, context: str | None) -> None:
+        """Raise unless the function can run this payload. `stored` is the job's own, which may lack the outputs of others."""
+        self.decode_to_run(text)
+
+    def encode_continuation(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
+        """Like `encode`, for a job that keeps its context."""
+        return self.encode(args, kwargs, limit)
+
     def by_name(self, text: str) -> dict[str, Any]:
         """Decode a payload into arguments by parameter name, including defaults. Raises like `decode`."""
         args, kwargs = self.decode(text)

@@ -14,18 +14,21 @@ if TYPE_CHECKING:
     from rota.django.backend import RotaBackend
     from rota.django.discovery import load_app
     from rota.django.local_backends import DummyBackend, ImmediateBackend
-    from rota.django.task import RotaTask
+    from rota.django.results import RotaTaskResult
+    from rota.django.task_class import RotaTask, task
 
     app: Rota
     """The app of the `default` alias, for plain Rota tasks."""
 
-__all__ = ["DummyBackend", "ImmediateBackend", "RotaBackend", "RotaTask", "get_app", "load_app"]
+__all__ = ["DummyBackend", "ImmediateBackend", "RotaBackend", "RotaTask", "RotaTaskResult", "get_app", "load_app", "task"]
 
 _MODULES = {
     "DummyBackend": "local_backends",
     "ImmediateBackend": "local_backends",
     "RotaBackend": "backend",
-    "RotaTask": "task",
+    "RotaTask": "task_class",
+    "RotaTaskResult": "results",
+    "task": "task_class",
     "get_app": "aliases",
     "load_app": "discovery",
 }

@@ -22,7 +22,7 @@ from rota.django.connections import manage_connections
 from rota.django.execution import Executor
 from rota.django.host import DjangoHost
 from rota.django.sandbox import protect
-from rota.django.task import declared_options
+from rota.django.task_class import declared_options
 from rota.django.transactions import ProjectApp
 from rota.errors import ConfigError
 from rota.tasks.current_job import CurrentJob
@@ -50,7 +50,10 @@ _registry = _Registry()
 
 
 def get_app(alias: str = "default") -> Rota:
-    """Return the `Rota` app behind an alias of the `TASKS` setting. It does not access the store or import task modules."""
+    """Return the `Rota` app behind an alias of the `TASKS` setting. It does not access the store.
+
+    The project's task modules are imported at the app's first enqueue, or when its tasks are first read.
+    """
     return get_alias(alias).app
 
 
@@ -104,6 +107,9 @@ class Alias:
         self._project_app: ProjectApp | None = None
         self._hooked: list[Rota] = []
         self._executors: dict[str, Executor] = {}
+        """By import path."""
+        self._named: dict[str, Executor] = {}
+        """The same, by the name of their jobs."""
 
     @property
     def app(self) -> Rota:
@@ -121,6 +127,11 @@ class Alias:
         app = self.app
         with _registry.lock:
             return self._executors.get(path) or self._add(app, path)
+
+    def task_named(self, name: str) -> Any:
+        """Return the Django task whose jobs have this name, or `None`."""
+        _ = self.app
+        return declared_tasks.get(name) if (executor := self._named.get(name)) is None else executor.task
 
     def configure(self, options: Mapping[str, Any]) -> None:
         """Switch to changed options. The app object stays, because plain Rota tasks are bound to it."""
@@ -145,24 +156,27 @@ class Alias:
             executor = Executor(app, self.name, task, self.config.task_options(task, declared_options(task)))
         except ConfigError as error:
             raise ConfigError(f"{self.config.where()} cannot be applied to {path}: {error}") from None
-        self._executors[path] = executor
+        self._executors[path] = self._named[executor.rota_task.name] = executor
         return executor
 
     def _remove(self, *paths: str) -> None:
         for path in paths:
-            executor = self._executors.pop(path, None)
-            if executor is not None and executor.app.tasks.pop(path).limits:
-                limited = [task for task in executor.app.tasks.values() if task.limits]
-                executor.app.limit_registry = registry = LimitRegistry() if limited else None
-                for task in limited if registry else ():
-                    registry.add(task)  # type: ignore[union-attr]
+            if (executor := self._executors.pop(path, None)) is None:
+                continue
+            del self._named[name := executor.rota_task.name]
+            with (app := executor.app)._packages.deferred():
+                if app.tasks.pop(name).limits:
+                    limited = [task for task in app.tasks.values() if task.limits]
+                    app.limit_registry = registry = LimitRegistry() if limited else None
+                    for task in limited if registry else ():
+                        registry.add(task)  # type: ignore[union-attr]
 
     def _own_app(self) -> Rota:
         if self._project_app is None:
             self._project_app = ProjectApp(self.config)
         else:
             app, changed = self._project_app, Rota("", **self.config.app_options)
-            app.settings = changed.settings
+            app.settings, app.task_defaults = changed.settings, self.config.app_defaults()
             app.max_payload = app._client.max_payload = changed.max_payload
             app.project_store.configure(self.config)
             vars(app).pop("propagator", None)
@@ -184,7 +198,9 @@ class Alias:
             app.on_success(self._succeeded)
             app.on_failure(self._failed)
             app.lazy_store.loader = AppLoader(self.name)
-            app._host = DjangoHost(self.config)
+            app._host = DjangoHost(self.config, app.lazy_store.loader)
+            app._packages.pending += (partial(_load_at_first_use, self.name),)
+            app._client.load_hooks = app._packages.load
             protect(app)
         for path in declared_tasks:
             with suppress(ConfigError):  # as in `update`
@@ -192,11 +208,11 @@ class Alias:
         self._app = app
 
     def _succeeded(self, job: CurrentJob, result: Any) -> None:
-        if (executor := self._executors.get(job.task)) is not None:
+        if (executor := self._named.get(job.task)) is not None:
             executor.succeeded(job, result)
 
     def _failed(self, job: CurrentJob, failure: FailedAttempt) -> None:
-        if failure.final and (executor := self._executors.get(job.task)) is not None:
+        if failure.final and (executor := self._named.get(job.task)) is not None:
             executor.failed(job, failure)
 
 
@@ -218,6 +234,10 @@ def _load(alias: str, database_names: Mapping[str, Any]) -> Rota:
         connections.settings[database]["NAME"] = name
     app: Rota = import_string("rota.django.load_app")(alias)
     return app
+
+
+def _load_at_first_use(alias: str) -> bool:
+    return bool(import_string("rota.django.discovery.load_at_first_use")(alias))
 
 
 @receiver(setting_changed)  # type: ignore[untyped-decorator]

@@ -12,18 +12,20 @@ from django.utils import timezone
 
 from rota._utils.ids import is_id
 from rota.app import Rota
-from rota.django.aliases import declare, declared_tasks, get_alias
-from rota.django.codec import json_value
+from rota.django.aliases import declare, get_alias
+from rota.django.codec import json_call, shown_call
+from rota.django.config import Config
 from rota.django.discovery import import_tasks
-from rota.django.framework import BaseTaskBackend, exception, signals
+from rota.django.framework import BaseTaskBackend, exception, signals, unvalidated_copy
 from rota.django.installation import check_installed, log_if_not_installed
 from rota.django.results import new_result, stored_result
-from rota.django.task import RotaTask, unvalidated_copy
-from rota.django.transactions import find_job, open_transaction
+from rota.django.task_class import RotaTask, as_call
+from rota.django.transactions import ProjectApp, find_job, open_transaction
 from rota.errors import ConfigError
 from rota.rules.messages import call_of
 from rota.rules.schedules import Timing, timing_of
 from rota.tasks.job import Job
+from rota.tasks.task import BoundTask, Calls
 
 
 class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
@@ -64,12 +66,29 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         except ConfigError as error:
             raise exception("InvalidTask")(f"{task.module_path}: {error}") from None
 
+    @property
+    def config(self) -> Config:
+        return self._state.config
+
+    def bind(self, task: Any) -> BoundTask[..., Any]:
+        """Return the Rota task behind a Django task, with the options from its `using`. Everything else is built on this."""
+        self.validate_task(task)
+        declared = self._state.executor(task.module_path).rota_task
+        always_set = {"queue": task.queue_name, "priority": int(task.priority)}
+        changed = {name: value for name, value in always_set.items() if value != getattr(declared.options, name)}
+        return declared.using(**changed, **_due(task.run_after), **getattr(task, "job_options", {}))
+
     def enqueue(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
         """Store a job and return its result. If the task's unique key is taken, return the result of the existing job."""
-        self.validate_task(task)
-        plain_args, plain_kwargs = json_value([args, kwargs])
-        job = self._bound(task, plain_args, plain_kwargs).enqueue(*plain_args, **plain_kwargs)
-        return self._result(task, job, plain_args, plain_kwargs)
+        bound = self._in_transaction(task)
+        plain_args, plain_kwargs = self._call(task, args, kwargs)
+        return self._result(task, bound.enqueue(*plain_args, **plain_kwargs), plain_args, plain_kwargs)
+
+    def enqueue_many(self, task: Any, calls: Calls) -> list[Any]:
+        """Store a job for each call; see `RotaTask.enqueue_many`."""
+        bound, calls = self._in_transaction(task), list(calls)
+        jobs = bound.enqueue_many(calls)
+        return [self._result(task, job, *self._call(task, *as_call(call))) for job, call in zip(jobs, calls, strict=True)]
 
     def post(
         self,
@@ -80,28 +99,24 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         id_until: float | timedelta | str,
     ) -> Any:
         """Post a name, value and id to the task's key; see `RotaTask.post`."""
-        self.validate_task(task)
-        plain_args, plain_kwargs = json_value(list(call_of(args, kwargs)))
-        job = self._bound(task, plain_args, plain_kwargs).post(
-            *message, args=plain_args, kwargs=plain_kwargs, id_until=id_until
-        )
+        bound = self._in_transaction(task)
+        plain_args, plain_kwargs = self._call(task, *call_of(args, kwargs))
+        job = bound.post(*message, args=plain_args, kwargs=plain_kwargs, id_until=id_until)
         return None if job is None else self._result(task, job, plain_args, plain_kwargs)
 
-    def _bound(self, task: Any, args: list[Any], kwargs: dict[str, Any]) -> Any:
-        """Return the Rota task with this task's options, in the caller's transaction."""
-        executor = self._state.executor(task.module_path)
-        executor.check_call(args, kwargs)
-        return executor.rota_task.using(
-            queue=task.queue_name,
-            priority=int(task.priority),
-            connection=open_transaction(self._state.config),
-            **_due(task.run_after),
-            **getattr(task, "job_options", {}),
-        )
+    def _in_transaction(self, task: Any) -> BoundTask[..., Any]:
+        """The app of the `app` option does not join Django's transaction by itself."""
+        bound = self.bind(task)
+        return bound if isinstance(self.app, ProjectApp) else bound.using(connection=open_transaction(self.config))
+
+    def _call(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
+        call = json_call(args, kwargs)
+        self._state.executor(task.module_path).check_call(*call)
+        return call
 
     def _result(self, task: Any, job: Job[Any], args: Any, kwargs: Any) -> Any:
         """Return the result of a job, and send `task_enqueued` if the job is new."""
-        result = new_result(task, self.alias, job.id, args, kwargs)
+        result = new_result(task, self.alias, job.id, *shown_call(args, kwargs))
         if job.existed:
             found = find_job(self.app, self._state.config, job.id)
             return result if found is None else stored_result(task, self.alias, *found)
@@ -109,19 +124,24 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
             signal.send(type(self), task_result=result)
         return result
 
+    def schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+        """Declare a schedule; see `RotaTask.schedule`."""
+        bound = self.bind(task)
+        bound.schedule(self._timing(bound, when, args, kwargs), *args, **kwargs)
+
     def save_schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         """Store a schedule; see `RotaTask.save_schedule`."""
-        self.validate_task(task)
-        config, timing = self._state.config, timing_of(when, zone=settings.TIME_ZONE or "UTC")
-        if config.schedules.get(timing.name, {}).get("task") == task.module_path:
-            raise ConfigError(f"{config.where('schedules', timing.name)} declares this schedule: use another name")
-        plain_args, plain_kwargs = json_value([args, kwargs])
-        declared = self._state.executor(task.module_path).rota_task
-        declared.signature.by_name(declared.signature.encode(tuple(plain_args), plain_kwargs, self.app.max_payload))
-        always_set = {"queue": task.queue_name, "priority": int(task.priority)}
-        changed = {name: value for name, value in always_set.items() if value != getattr(declared.options, name)}
-        options = {**changed, **_due(task.run_after), **task.job_options}
-        declared.using(connection=open_transaction(config), **options).save_schedule(timing, *plain_args, **plain_kwargs)
+        bound, (plain_args, plain_kwargs) = self._in_transaction(task), json_call(args, kwargs)
+        timing = self._timing(bound, when, args, kwargs)
+        if self.config.schedules.get(timing.name, {}).get("task") == task.module_path:
+            raise ConfigError(f"{self.config.where('schedules', timing.name)} declares this schedule: use another name")
+        bound.save_schedule(timing, *plain_args, **plain_kwargs)
+
+    def _timing(self, bound: BoundTask[..., Any], when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Timing:
+        """Also check the call, which no run of the schedule could report."""
+        signature = bound._task.signature
+        signature.by_name(signature.encode(tuple(args), kwargs, self.app.max_payload))
+        return timing_of(when, zone=settings.TIME_ZONE or "UTC")
 
     def get_result(self, result_id: str) -> Any:
         """Return a job's result. Raises `TaskResultDoesNotExist` if there is no such job, or it has been pruned."""
@@ -134,15 +154,15 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
                 f"{self._state.config.where('keep_succeeded')} is set."
             )
             raise error
-        path = found[0].task
-        if path not in declared_tasks and apps.ready:
+        name = found[0].task
+        if self._state.task_named(name) is None and apps.ready:
             import_tasks(self._state.config)
-        if path not in declared_tasks:
+        if (task := self._state.task_named(name)) is None:
             raise exception("TaskResultDoesNotExist")(
-                f"job {id} belongs to {path}, which is not a Django task in this process: list its module in "
+                f"job {id} belongs to {name}, which is not a Django task in this process: list its module in "
                 f"{self._state.config.where('imports')}"
             )
-        return stored_result(declared_tasks[path], self.alias, *found)
+        return stored_result(task, self.alias, *found)
 
     def check(self, **kwargs: Any) -> list[Any]:
         """Warn if `rota.django` is not in `INSTALLED_APPS`. That app registers all other system checks."""

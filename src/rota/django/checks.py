@@ -18,7 +18,7 @@ from rota.django.config import DASHBOARD_OPTIONS, TASK_OPTIONS, Config, misplace
 from rota.django.database import database_url, why_no_store
 from rota.django.discovery import add_schedule, configured_task, import_listed, import_mailer, import_task, mailer_paths
 from rota.django.execution import Executor
-from rota.django.task import declared_options
+from rota.django.task_class import declared_options
 from rota.errors import ConfigError, DriverMissing
 from rota.rules.queue_choice import slots_by_queue
 from rota.stores import open_store

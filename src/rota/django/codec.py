@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 
 from rota._utils.signatures import read_signature
 from rota.codec import Signature, encode_untyped
+from rota.codec.pending import Pending, readable_payload
 from rota.django.framework import normalize_json
+from rota.django.parameters import Parameters
 from rota.errors import ArgumentsError
 
+_REMEDY = (
+    "A Django task takes and returns only JSON values: use a model's pk, str(uuid) or date.isoformat(). For typed arguments, "
+    "declare the task with rota.django.app.task"
+)
 _decode_object = msgspec.json.Decoder(dict[str, Any]).decode
 
 
@@ -21,17 +27,42 @@ def json_value(value: object) -> Any:
 
     Raises `TypeError` or `ValueError` if JSON cannot hold it.
     """
-    normalized = normalize_json(value)
+    try:
+        normalized = normalize_json(value)
+    except TypeError as error:
+        raise TypeError(f"{error}. {_REMEDY}") from None
     try:
         return json.loads(json.dumps(normalized, allow_nan=False))
     except ValueError as error:
         raise TypeError(f"Unsupported value: {error}") from None
 
 
+def json_call(args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
+    """Like `json_value`, for the arguments of a call. The output of another job stays as it is."""
+    if not any(isinstance(each, Pending) for each in (*args, *kwargs.values())):
+        plain_args, plain_kwargs = json_value([args, kwargs])
+        return plain_args, plain_kwargs
+    return _each(args, kwargs, json_value)
+
+
+def shown_call(args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
+    """Return the arguments for a `TaskResult`, in which a description stands for each output."""
+    return _each(args, kwargs, lambda value: value, repr)
+
+
+def _each(
+    args: Sequence[Any], kwargs: Mapping[str, Any], convert: Callable[[Any], Any], pending: Callable[[Any], Any] = lambda it: it
+) -> tuple[list[Any], dict[str, Any]]:
+    def one(value: object) -> Any:
+        return pending(value) if isinstance(value, Pending) else convert(value)
+
+    return list(map(one, args)), {name: one(value) for name, value in kwargs.items()}
+
+
 def decode_call(text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
     """Return the positional and keyword arguments of a stored job. Raises `ArgumentsError` if it is malformed."""
     try:
-        kwargs = _decode_object(text)
+        kwargs = _decode_object(readable_payload(text))
     except msgspec.MsgspecError as error:
         raise ArgumentsError(f"the payload is not a JSON object of arguments: {error}") from None
     args = kwargs.pop("*", [])
@@ -43,10 +74,11 @@ def decode_call(text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
 class JsonSignature(Signature):
     """Stores a call as it was made. With `must_bind`, decoding rejects a call that does not fit the parameters."""
 
-    __slots__ = ("_must_bind", "_parameters")
+    __slots__ = ("_must_bind", "_names", "_parameters")
 
-    def __init__(self, function: Callable[..., Any], must_bind: bool) -> None:
+    def __init__(self, function: Callable[..., Any], names: Parameters, must_bind: bool) -> None:
         super().__init__(function)
+        self._names = names
         self._parameters = read_signature(function)
         self._must_bind = must_bind
 
@@ -56,6 +88,26 @@ class JsonSignature(Signature):
     def encode(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
         plain_args, plain_kwargs = json_value([args, kwargs])
         return encode_untyped(plain_args, plain_kwargs, limit)
+
+    def encode_continuation(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
+        """Pass the arguments by name if possible, because the job's context has the names of its first ones."""
+        named = dict(zip(self._names.positional, args, strict=False))
+        if len(named) == len(args) and named.keys() <= self._names.keywords - kwargs.keys():
+            return self.encode((), named | dict(kwargs), limit)
+        return self.encode(args, kwargs, limit)
+
+    def encode_each(
+        self, args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
+        given = (*zip(self._names.positional, args, strict=False), *kwargs.items())
+        raw_args, raw_kwargs = _each(args, kwargs, lambda value: msgspec.Raw(msgspec.json.encode(json_value(value))))
+        return tuple(raw_args), raw_kwargs, frozenset(name for name, value in given if isinstance(value, Pending))
+
+    def has_parameter(self, name: str) -> bool:
+        return name in self._names.keywords
+
+    def check_job(self, text: str, stored: str, context: str | None) -> None:
+        self._bind_call(*self._names.aligned(stored, context, *decode_call(text)))
 
     def decode(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
         args, kwargs = decode_call(text)
@@ -68,7 +120,9 @@ class JsonSignature(Signature):
         return decode_call(text)
 
     def by_name(self, text: str) -> dict[str, Any]:
-        args, kwargs = decode_call(text)
+        return self._bind_call(*decode_call(text))
+
+    def _bind_call(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         try:
             bound = self._parameters.bind(*args, **kwargs)
         except TypeError as error:

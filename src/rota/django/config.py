@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from difflib import get_close_matches
 from typing import Any
 
 from asgiref.sync import iscoroutinefunction
 from django.utils.module_loading import import_string
 
+from rota._utils.celery_hints import keyword_hint
+from rota.app.app import checked_defaults
 from rota.errors import ConfigError
-from rota.tasks.defaults import with_defaults
+from rota.tasks.defaults import Defaults, with_defaults
 from rota.tasks.propagation import ContextPropagator
 
 TASK_OPTIONS = (
@@ -31,6 +34,9 @@ TASK_OPTIONS = (
     "keep_failed",
     "keep_cancelled",
 )
+DJANGO_OPTIONS = ("queue_name", "priority")
+_ENTRY_OPTIONS = (*TASK_OPTIONS, "name", *DJANGO_OPTIONS)
+"""The options of an entry in `tasks`."""
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history", "job_logs", "strict_steps")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
 SCHEDULE_OPTIONS = (
@@ -97,7 +103,14 @@ class Config:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
         own = {**declared, **self.tasks.get(task.module_path, {})}
         merged = with_defaults(own, [self.defaults], is_coroutine=iscoroutinefunction(task.func))
-        return {name: value for name, value in merged.items() if name in TASK_OPTIONS}
+        return {name: value for name, value in merged.items() if name in TASK_OPTIONS or (name == "name" and name in own)}
+
+    def app_defaults(self) -> Defaults | None:
+        """Return `defaults` for the plain tasks of the alias's app, or `None` if it is invalid, which the checks report."""
+        options: Any = {name: value for name, value in self.defaults.items() if name in TASK_OPTIONS and name != "version"}
+        with suppress(ConfigError):
+            return checked_defaults(options)
+        return None
 
     def problems(self) -> Iterator[str]:
         """Yield a message for each unknown or malformed option. Imports nothing."""
@@ -116,7 +129,7 @@ class Config:
                 if name in self.options:
                     yield f"{self.where(name)} cannot be combined with 'app': set it where that app is created."
         yield from unknown_options(self.where("defaults"), self.defaults, TASK_OPTIONS)
-        for section, known in (("tasks", TASK_OPTIONS), ("schedules", SCHEDULE_OPTIONS)):
+        for section, known in (("tasks", _ENTRY_OPTIONS), ("schedules", SCHEDULE_OPTIONS)):
             entries = self.options.get(section)
             for name, entry in entries.items() if isinstance(entries, Mapping) else ():
                 if isinstance(name, str) and isinstance(entry, Mapping):
@@ -140,6 +153,7 @@ def unknown_options(where: str, given: Collection[str], known: Collection[str]) 
         if name not in known:
             similar = get_close_matches(str(name).lower(), list(known), 1)
             advice = f"did you mean {similar[0]!r}?" if similar else f"the options are {', '.join(sorted(known))}."
+            advice = (keyword_hint("django declaration", [name]) if "max_attempts" in known else "") or advice
             yield f"{where} has the unknown option {name!r}: {advice}"
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from importlib import import_module
 from typing import Any
 
@@ -12,14 +14,18 @@ from django.conf import settings
 from django.utils.module_loading import import_string, module_has_submodule
 
 from rota.app import Rota
+from rota.codec import kind_and_message
 from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
-from rota.django.framework import is_task
+from rota.django.framework import exception, is_task
 from rota.errors import ConfigError
 from rota.rules.cron import Cron
 from rota.rules.intervals import Every
 from rota.rules.schedules import Timing, timing_of
+from rota.tasks.origin import current_origin
 from rota.tasks.task import Task
+
+log = logging.getLogger("rota")
 
 _MAIL_BACKEND = "rota.mail.django.EmailBackend"
 
@@ -46,13 +52,42 @@ def load_app(alias: str = "default") -> Rota:
     return app
 
 
+def load_at_first_use(alias: str) -> bool:
+    """Load the app in a process that has not asked for that, and return whether this is done.
+
+    It never raises: a web process may lack what a task module imports, and an import that enqueues may be part of a cycle.
+    """
+    if not apps.ready:
+        return False
+    errors = [error for name in _task_modules() if (error := _failure_of(partial(import_module, name)))]
+    errors = errors or list(filter(None, [_failure_of(partial(load_app, alias))]))
+    if errors and (origin := current_origin()).module not in ("", "__main__") and not origin.interactive:
+        return False
+    for error in errors:
+        log.warning(
+            "this process could not load all of the project's tasks, so it may lack hooks that they register: %s",
+            kind_and_message(error),
+            exc_info=error,
+        )
+    return True
+
+
+def _failure_of(call: Callable[[], object]) -> Exception | None:
+    try:
+        call()
+    except Exception as error:  # noqa: BLE001  # a module may raise anything
+        return error
+    return None
+
+
+def _task_modules() -> list[str]:
+    configs = (each for each in apps.get_app_configs() if each.module is not None)
+    return [f"{each.name}.tasks" for each in configs if module_has_submodule(each.module, "tasks")]
+
+
 def import_tasks(config: Config) -> None:
     """Import each installed app's `tasks` module, and the modules, tasks and mailers that the settings name."""
-    modules = [
-        import_module(f"{each.name}.tasks")
-        for each in apps.get_app_configs()
-        if each.module is not None and module_has_submodule(each.module, "tasks")
-    ]
+    modules = [import_module(name) for name in _task_modules()]
     modules += [import_listed(config, name) for name in config.imports]
     for module in modules:
         for value in list(vars(module).values()):
@@ -91,7 +126,7 @@ def import_task(where: str, path: object) -> Any:
         raise ConfigError(f"{where} names no task: set 'task' to an import path, such as 'shop.tasks.send_report'")
     try:
         task = declared_tasks.get(path) or import_string(path)
-    except (ImportError, ValueError, TypeError) as error:
+    except (ImportError, ValueError, TypeError, exception("InvalidTask")) as error:
         if path not in declared_tasks:  # the import may have declared a task that is not an attribute of its module
             raise ConfigError(f"{where} names {path!r}, which cannot be imported ({error}): correct the path") from error
     task = declared_tasks.get(path) or task

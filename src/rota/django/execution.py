@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
@@ -17,10 +17,13 @@ from rota.codec.json_values import check_size
 from rota.django.codec import JsonSignature
 from rota.django.connections import recycled_connections
 from rota.django.framework import TaskContext, has_routine_receivers, signals, task_backends
+from rota.django.parameters import Parameters
 from rota.django.results import row_of, stored_result
+from rota.django.task_class import option_hint
 from rota.model import AttemptRow, Failure, State
 from rota.rules.retry import RetryPolicy
 from rota.tasks.current_job import CurrentJob, current_job
+from rota.tasks.decorators import as_called
 from rota.tasks.hooks import FailedAttempt
 
 log = logging.getLogger("rota")
@@ -38,26 +41,28 @@ class Executor:
         self.alias = alias
         self.task = task
         self._checked_calls: set[tuple[object, ...]] = set()
-        function = self._function()
-        self.rota_task = app.task(
-            name=task.module_path, queue=task.queue_name, priority=int(task.priority), keep_result=True, **options
-        )(function)
+        self._parameters = Parameters(task.module_path, self._without_context(as_called(task.func)))
+        function, options = self._function(), {"name": task.module_path} | options
+        self.rota_task = app.task(queue=task.queue_name, priority=int(task.priority), keep_result=True, **options)(function)
+        self.rota_task._recorder = self._parameters
         self.rota_task.signature = JsonSignature(
-            function, must_bind=any(limit.key or limit.cost for limit in self.rota_task.limits)
+            function, self._parameters, must_bind=any(limit.key or limit.cost for limit in self.rota_task.limits)
         )
         self.rota_task.policy = _UnlessWorkIsDone(self.rota_task.policy)
 
     def check_call(self, args: list[Any], kwargs: dict[str, Any]) -> None:
-        """Log a call that does not fit the function. Django accepts it, so it cannot be refused."""
+        """Log a call that does not fit the function, which Django accepts. Raise `TypeError` if it has an option of the job."""
         if (shape := (len(args), *kwargs)) in self._checked_calls or len(self._checked_calls) > _MAX_SHAPES:
             return
-        self._checked_calls.add(shape)
         if hasattr(self.task.func, "__wrapped__") or hasattr(self.task.func, "__signature__"):
             return  # a decorator may supply arguments
         try:
             read_signature(self.task.func).bind(*[None] * bool(self.task.takes_context), *args, **kwargs)
         except TypeError as error:
+            if hint := option_hint(name for name in kwargs if name not in self._parameters.keywords):
+                raise TypeError(f"{self.task.module_path} cannot be called like this: {error}. {hint}") from None
             log.warning("%s cannot be called like this, so its job will fail: %s", self.task.module_path, error)
+        self._checked_calls.add(shape)
 
     def succeeded(self, job: CurrentJob, value: Any) -> None:
         """Send `task_finished` for a success that the store has recorded."""
@@ -90,18 +95,27 @@ class Executor:
 
         def run(*args: Any, **kwargs: Any) -> Any:
             context = self._start() if self._needs_start() else ()
-            return self._storable(func(*context, *args, **kwargs))
+            positional, named = self._aligned(args, kwargs)
+            return self._storable(func(*context, *positional, **named))
 
         async def arun(*args: Any, **kwargs: Any) -> Any:
             context = await sync_to_async(self._start)() if self._needs_start() else ()
-            return self._storable(await func(*context, *args, **kwargs))
+            positional, named = self._aligned(args, kwargs)
+            return self._storable(await func(*context, *positional, **named))
 
         function: Any = arun if iscoroutinefunction(func) else run
         for name in ("__module__", "__name__", "__qualname__", "__doc__"):
             setattr(function, name, getattr(func, name))
-        parameters = list(read_signature(func).parameters.values())
-        function.__signature__ = inspect.Signature(parameters[1:] if self.task.takes_context else parameters)
+        function.__signature__ = self._without_context(func)
         return function  # type: ignore[no-any-return]
+
+    def _without_context(self, function: Callable[..., Any]) -> inspect.Signature:
+        parameters = list(read_signature(function).parameters.values())
+        return inspect.Signature(parameters[1:] if self.task.takes_context else parameters)
+
+    def _aligned(self, args: Sequence[Any], kwargs: dict[str, Any]) -> tuple[Sequence[Any], dict[str, Any]]:
+        job = current_job()._claimed
+        return self._parameters.aligned(job.args, job.context, args, kwargs)
 
     def _needs_start(self) -> bool:
         return bool(self.task.takes_context) or has_routine_receivers("task_started")

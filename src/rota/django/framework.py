@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import sys
+from dataclasses import fields
 from functools import cache
 from importlib import import_module
 from typing import Any
@@ -41,6 +42,16 @@ def is_task(value: object) -> bool:
     """Return whether the value is a task of either package."""
     backport = sys.modules.get(f"{_BACKPORT}.base")
     return issubclass(type(value), (Task, getattr(backport, "Task", Task)))  # `isinstance` would evaluate a lazy object
+
+
+def unvalidated_copy(task: Any, **changes: Any) -> Any:
+    """Copy a task with changes that Django might reject, such as a queue to which an operator has moved a job."""
+    if all(getattr(task, name) == value for name, value in changes.items()):
+        return task
+    copy = object.__new__(type(task))
+    for each in fields(task):
+        object.__setattr__(copy, each.name, changes.get(each.name, getattr(task, each.name)))
+    return copy
 
 
 def signals(name: str) -> list[Any]:

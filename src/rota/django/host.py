@@ -11,7 +11,6 @@ from typing import Any, TypeVar
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
-from rota.app.signal_sender import DeferredSignal
 from rota.app.step_scope import DeferredStep
 from rota.django import sandbox
 from rota.django.config import Config
@@ -21,8 +20,8 @@ from rota.execution.attempt import Attempt
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.host import Host
 from rota.model import Outcome
+from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.django import pending_callbacks
-from rota.stores.transactions.enqueue import DeferredInsert
 from rota.tasks.events import Event
 from rota.tasks.runtime import lending_loop
 
@@ -30,11 +29,15 @@ T = TypeVar("T")
 
 
 class DjangoHost(Host):
-    def __init__(self, config: Config) -> None:
+    def __init__(self, config: Config, load: Callable[[], object]) -> None:
+        self._load = load
         self.unknown_task_remedy = (
             f"define it in an installed app's tasks module, or list its module in {config.where('imports')}, "
             "and restart the workers"
         )
+
+    def load(self) -> None:
+        self._load()
 
     def run_one(self, config: inline.InlineConfig) -> Event | None:
         return next(run_in_test(config), None) if sandbox.in_test_case() else super().run_one(config)
@@ -62,7 +65,7 @@ def run_in_test(config: inline.InlineConfig) -> Iterator[Event]:
     """Run due jobs in this thread and its transaction, including those that wait for its commit. Yield each event."""
     config = replace(config, perform=_perform)
     for callback in pending_callbacks():
-        if isinstance(callback, DeferredSignal) or (isinstance(callback, DeferredInsert) and callback.store is config.store):
+        if isinstance(callback, Deferred) and callback.store is config.store:
             callback()
     while True:
         with _running_commit_callbacks():

@@ -7,8 +7,8 @@ from importlib import import_module
 from typing import Any
 
 from rota.django.aliases import declare
-from rota.django.framework import PACKAGE, exception
-from rota.django.task import RotaTask, unvalidated_copy
+from rota.django.framework import PACKAGE, exception, unvalidated_copy
+from rota.django.task_class import RotaTask
 from rota.errors import ConfigError
 
 _Immediate: Any = import_module(f"{PACKAGE}.backends.immediate").ImmediateBackend

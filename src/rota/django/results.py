@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Any
+from typing import Any, Generic, TypeVar, cast
 
 import msgspec
 from django.conf import settings
@@ -15,11 +15,12 @@ from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.failures import _STORED_NAMES
 from rota.django import exceptions
 from rota.django.codec import decode_call
-from rota.django.framework import TaskError, TaskResult, TaskResultStatus
-from rota.django.task import unvalidated_copy
+from rota.django.framework import TaskError, TaskResult, TaskResultStatus, unvalidated_copy
 from rota.model import AttemptRow, Failure, JobRow, State
 from rota.model.workers import row_of_claimed
+from rota.tasks.conversion import task_name
 from rota.tasks.current_job import CurrentJob, attempt_of
+from rota.tasks.outputs import Output
 
 _STATUSES = {
     State.SCHEDULED: TaskResultStatus.READY,
@@ -38,9 +39,23 @@ _CLASS_PATHS["Interrupted"] = _CLASS_PATHS["WorkerLost"]
 _NOT_ATTEMPTS = ("snoozed", "released")
 
 
+R = TypeVar("R")
+
+
+class RotaTaskResult(TaskResult, Generic[R]):  # type: ignore[misc]
+    """The `TaskResult` of this backend."""
+
+    __slots__ = ()
+
+    @property
+    def output(self) -> R:
+        """Stand in for the return value, as a whole argument of another task; see `Job.output`."""
+        return cast(R, Output((self.id,), frozenset([task_name(self.task)]), many=False))
+
+
 def new_result(task: Any, alias: str, id: str, args: list[Any], kwargs: dict[str, Any]) -> Any:
     """Return the result of a job that was just enqueued."""
-    return TaskResult(
+    return RotaTaskResult(
         task=task,
         id=id,
         status=TaskResultStatus.READY,
@@ -76,7 +91,7 @@ def stored_result(task: Any, alias: str, row: JobRow, attempts: Sequence[Attempt
     starts = [max(start, enqueued) for start in starts]  # the store's clock may be behind the caller's
     deferred = row.claim == 0 and row.earliest > row.created_at
     args, kwargs = decode_call(row.args)
-    result = TaskResult(
+    result: RotaTaskResult[Any] = RotaTaskResult(
         task=unvalidated_copy(
             task,
             backend=alias,

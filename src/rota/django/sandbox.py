@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import atexit
 import sys
+import threading
 from functools import cache, wraps
 from typing import Any, cast
 from weakref import WeakSet
@@ -16,8 +17,8 @@ from django.db import connections
 from rota.app import Rota
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.transactions.deferred import Deferred, DeferredCall, DeferredInsert
 from rota.stores.transactions.django import pending_callbacks
-from rota.stores.transactions.enqueue import DeferredInsert
 
 real_database_names: dict[str, Any] = {}
 """Each database's name when Django started, before a test runner renamed it."""
@@ -56,28 +57,51 @@ def remember_databases() -> None:
 
 def reset() -> None:
     """Empty the in-memory stores. Jobs from `setUpTestData` wait for their commit again, so that every test has them."""
-    stores = [each.open() for each in _memory_stores if each.is_open]
-    if not stores:
+    if not (stores := _open_stores()):
         return
     from rota.testing.stores import empty_store
 
     for store in stores:
         empty_store(store)
-    for callback in _deferred_inserts():
+    for callback in _deferred_writes():
         callback.done = False
 
 
-def _deferred_inserts() -> list[DeferredInsert]:
-    stores = [each.open() for each in _memory_stores if each.is_open]
-    return [each for each in pending_callbacks() if isinstance(each, DeferredInsert) and each.store in stores]
+def _open_stores() -> list[Store]:
+    return [LazyStore.open(each) for each in _memory_stores if each.is_open]
+
+
+def _deferred_writes() -> list[Deferred]:
+    stores = _open_stores()
+    return [each for each in pending_callbacks() if isinstance(each, Deferred) and each.store in stores]
 
 
 def _forget_finished_jobs() -> None:
     """Keep the jobs that `setUpTestData` has run from running again: their effects are part of the class's data."""
-    for callback in _deferred_inserts():
-        if callback.done:
+    for callback in _deferred_writes():
+        if isinstance(callback, DeferredInsert) and callback.done:
             waiting = {row.id for row in callback.store.get([job.id for job in callback.jobs]) if not row.state.final}
             callback.jobs = [job for job in callback.jobs if job.id in waiting]
+        elif isinstance(callback, DeferredCall) and callback.done:
+            callback.is_void |= any(row.state.final for row in callback.store.get(callback.jobs))
+
+
+def _commit_finished_blocks(store: Store) -> None:
+    """Make the writes that wait only for the transaction of a `TestCase`, which stands for no transaction at all."""
+    for connection in connections.all(initialized_only=True):
+        blocks = connection.atomic_blocks
+        if not (blocks and getattr(blocks[0], "_from_testcase", False)):
+            continue
+        savepoints = zip(blocks[1:], connection.savepoint_ids, strict=False)
+        still_open = {savepoint for block, savepoint in savepoints if not getattr(block, "_from_testcase", False)}
+        for entry in list(connection.run_on_commit):
+            inside, callback, *_ = entry
+            if isinstance(callback, Deferred) and callback.store is store and not callback.done and not inside & still_open:
+                try:
+                    callback.run()
+                except Exception:
+                    connection.run_on_commit.remove(entry)
+                    raise
 
 
 class _Switch:
@@ -111,6 +135,20 @@ class _MemoryStore(LazyStore):
     def __init__(self) -> None:
         super().__init__("memory://", {})
         _memory_stores.add(self)
+        self._committing = threading.local()
+
+    def open(self) -> Store:
+        store = super().open()
+        if not getattr(self._committing, "active", False):
+            self._committing.active = True
+            try:
+                _commit_finished_blocks(store)
+            finally:
+                self._committing.active = False
+        return store
+
+    def open_for_transaction(self) -> Store:
+        return self.open()
 
     def unopened(self) -> Store:
         _reset_between_tests()

@@ -15,7 +15,7 @@ from django.utils import timezone
 from rota.app import Rota
 from rota.codec.values import brief
 from rota.django import sandbox
-from rota.django.aliases import declared_tasks, get_alias, rota_aliases
+from rota.django.aliases import get_alias, rota_aliases
 from rota.django.database import store_arguments, why_no_store
 from rota.django.discovery import load_app
 from rota.django.framework import is_task, task_backends
@@ -59,8 +59,8 @@ def enqueued(task: Any = None, *, alias: str | None = None) -> list[Any]:
     app = _app_under_test("enqueued", alias)
     if alias not in rota_aliases():
         raise ConfigError(f"enqueued cannot list the tasks of the alias {alias!r}: set its BACKEND to rota.django.RotaBackend")
-    names = declared_tasks if task is None else [task.module_path]
-    ids = sorted(row.id for row in (*rows_of(app, None), *pending_jobs(app, None)) if row.task in names)
+    found = ((row.id, get_alias(alias).task_named(row.task)) for row in (*rows_of(app, None), *pending_jobs(app, None)))
+    ids = sorted(id for id, own in found if own is not None and (task is None or own.module_path == task.module_path))
     return [task_backends[alias].get_result(id) for id in ids]
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import logging
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
@@ -11,12 +12,13 @@ from django.db import connections
 
 from rota._utils.ids import is_id
 from rota.app import Rota
+from rota.app.app import new_task
 from rota.app.client import Client
 from rota.app.together import Together
 from rota.django.config import Config
 from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
-from rota.errors import JobNotFound, NotSupported, StoreError
+from rota.errors import ConfigError, JobNotFound, NotSupported, StoreError
 from rota.model import AttemptRow, Inserted, JobRow, NewJob, State
 from rota.model.jobs import row_of_new
 from rota.rules.options import Options
@@ -25,9 +27,13 @@ from rota.stores.shared.chunks import peek
 from rota.stores.shared.option_names import warn_of_timeout
 from rota.stores.sql import rows
 from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
+from rota.stores.transactions.deferred import DeferredCall, DeferredInsert, JoinedChange
 from rota.stores.transactions.django import in_own_transaction, pending_callbacks
-from rota.stores.transactions.enqueue import DeferredInsert, insert_through
+from rota.stores.transactions.enqueue import insert_through
 from rota.tasks.propagation import ContextPropagator
+from rota.tasks.task import Task
+
+log = logging.getLogger("rota")
 
 StoredJob = tuple[JobRow, list[AttemptRow]]
 
@@ -41,7 +47,17 @@ class ProjectApp(Rota):
             warn_of_timeout(config.url or "", config.where("store", "timeout"))
         self.lazy_store = self.project_store = ProjectStore(config)
         self._client = _ProjectClient(self, self.project_store)
+        self.task_defaults = config.app_defaults()
         del self.propagator
+
+    def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
+        """A project's `defaults` may be meant for Django's tasks alone, so a plain task that they do not fit skips them."""
+        try:
+            return super()._new_task(function, given)
+        except ConfigError as error:
+            task = new_task(self._client, function, given)
+            log.warning("%s runs without %s: %s", task.name, self.project_store.config.where("defaults"), error)
+            return task
 
     @cached_property
     def propagator(self) -> ContextPropagator | None:  # type: ignore[override]
@@ -76,16 +92,24 @@ class _ProjectClient(Client):
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
         config = self._store.config
         if Together.of(self) is not None or open_transaction(config) is None:
-            return super().rows(ids)
+            return super().rows(ids, committed=committed)
         # In this order, a job that only the transaction finds is its own, unless it was just deleted.
         found = [job[0] for id in ids if is_id(id) and (job := find_job(self._app, config, id)) is not None]
         if not committed:
             return found
-        stored = super().rows(ids)
-        if len(stored) < len(found):
-            remedy = "run it with rota.django.testing.drain()" if in_test_case() else "wait for it after the commit"
-            raise JobNotFound(f"job {found[0].id} is not committed yet, so no worker can see it: {remedy}")
-        return stored
+        stored = {row.id: row for row in super().rows(ids, committed=True)}
+        for row in found:
+            if in_test_case() and not row.state.final:
+                raise JobNotFound(
+                    f"job {row.id} is not committed yet, so no worker can see it: run it with rota.django.testing.drain()"
+                )
+            if row.id not in stored:
+                raise JobNotFound(f"job {row.id} is not committed yet, so no worker can see it: wait for it after the commit")
+            if _has_uncommitted_change(row.id):
+                raise ConfigError(
+                    f"this transaction has changed job {row.id}, which no worker can see yet: wait for it after the commit"
+                )
+        return list(stored.values())
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
         if not is_id(id) or _joinable(self._store.config) is None:
@@ -98,6 +122,14 @@ class _ProjectClient(Client):
             return scoped
         found = [each for each in connections.all(initialized_only=True) if in_own_transaction(each)]
         return min(found, key=lambda each: each.alias != self._store.config.database, default=None)
+
+
+def _has_uncommitted_change(id: str) -> bool:
+    """Return whether this thread's transaction has changed the job, or has left a write to it for its commit."""
+    return any(
+        (isinstance(each, JoinedChange) or (isinstance(each, DeferredCall) and not each.done)) and id in each.jobs
+        for each in pending_callbacks()
+    )
 
 
 def open_transaction(config: Config) -> Any:
@@ -138,6 +170,10 @@ def find_job(app: Rota, config: Config, id: str, *, all_attempts: bool = False) 
         return run_steps(store, sync_adapter(connection, "get_result"), _find_steps(id, all_attempts))
 
     found = None
+    if connection is not None and any(isinstance(each, JoinedChange) for each in pending_callbacks()):
+        with suppress(WrongDatabase, NotSupported, StoreError):
+            if connection.vendor == "sqlite":  # it has the write lock, so its view is current
+                return read_in_transaction()
     if joinable := _joinable(config) is not None:
         with suppress(WrongDatabase, NotSupported, StoreError):  # the store's own connection may still work
             found = read_in_transaction()

@@ -102,8 +102,10 @@ def _redirect_to_login(request: Any) -> Any:
     login_url = None
     if settings.LOGIN_URL == global_settings.LOGIN_URL:
         found = is_valid_path(settings.LOGIN_URL, getattr(request, "urlconf", None))
-        if not found or found.func is dashboard or "admin" in found.app_names:  # both match any path below their prefix
-            login_url = _url_of("admin:login")
+        # The dashboard, the admin and a CMS such as Wagtail have views that match any path.
+        beside = is_valid_path(settings.LOGIN_URL.replace("login", "no-such-page"), getattr(request, "urlconf", None))
+        if not found or (beside and beside.func is found.func):
+            login_url = _url_of("admin:login") or _url_of("wagtailadmin_login")
     return redirect_to_login(request.get_full_path(), login_url)
 
 

@@ -44,7 +44,7 @@ from rota.rules.options import timeout_in
 from rota.rules.outcomes import Raised
 from rota.rules.versions import is_newer, newer_job_outcome
 from rota.stores.base import Store, WorkflowStore
-from rota.tasks.events import Event, log_event
+from rota.tasks.events import Event, log_event, logged_job
 from rota.tasks.resource_scope import ResourceScope
 from rota.tasks.task import Task
 from rota.tasks.work import Work
@@ -317,10 +317,14 @@ class Attempt:
 
     def log_outcome(self, event: Event, outcome: Outcome) -> None:
         """Log the event of this attempt's recorded outcome, with the exception if it failed."""
-        if isinstance(outcome, Failed | Again):
-            (self.error or NO_ERROR).log(event, outcome.failure)
-        else:
-            log_event([event])
+        token = logged_job.set(self.job)
+        try:
+            if isinstance(outcome, Failed | Again):
+                (self.error or NO_ERROR).log(event, outcome.failure)
+            else:
+                log_event([event])
+        finally:
+            logged_job.reset(token)
 
     def free_error(self) -> None:
         """Free the variables of a task that raised. Call it when the log and the hooks have had the exception."""

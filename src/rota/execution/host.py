@@ -28,6 +28,9 @@ class Host:
         """Make a call that runs jobs inline, on behalf of a coroutine."""
         return await run_lending_loop(call)
 
+    def load(self) -> None:
+        """Import and check all that a worker needs. Raises `ConfigError`."""
+
     def before_worker(self) -> None:
         """Called in the thread that creates a worker."""
 

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 import email
 import logging
+import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from email import policy
 from email.message import EmailMessage
+from functools import lru_cache
 from typing import Any
 
 from django.core.mail.backends.base import BaseEmailBackend
@@ -21,14 +23,25 @@ from django.utils.module_loading import import_string
 from msgspec.structs import replace
 
 from rota.errors import ConfigError
+from rota.mail.errors import MessageRefused
 from rota.mail.mailer import Mailer
 from rota.mail.message.addresses import mailboxes
 from rota.mail.message.headers import address_header, from_header
 from rota.mail.message.letter import RenderedMessage, unique_addresses
-from rota.stores.transactions.enqueue import DeferredInsert
+from rota.model.context_facts import METADATA
+from rota.stores.transactions.deferred import DeferredInsert
+from rota.tasks.current_job import running_job
+from rota.tasks.events import logged_job
 
 log = logging.getLogger("rota")
 _logging_failure = ContextVar("rota_mail_logging_failure", default=False)
+_REPORTS_ON = "reports_on"
+"""The key in the metadata of a message about the job of another."""
+_ANYMAIL_OPTIONS = (
+    "template_id", "merge_data", "merge_global_data", "merge_headers", "merge_metadata", "metadata", "tags", "track_clicks",
+    "track_opens", "send_at", "envelope_sender", "esp_extra",
+)  # fmt: skip
+_ANYMAIL_REMEDY = "Rota sends over SMTP, which lacks Anymail's options. Send such a message from a task, with Anymail's backend"
 
 
 class EmailBackend(BaseEmailBackend):  # type: ignore[misc]  # Django has no types
@@ -57,20 +70,37 @@ class EmailBackend(BaseEmailBackend):  # type: ignore[misc]  # Django has no typ
         sent = 0
         for message in email_messages:
             with _silenced() if self.fail_silently else nullcontext():
-                if message.recipients():
-                    self._queue(message)
-                    sent += 1
+                sent += bool(message.recipients()) and self._queue(message)
         return sent
 
-    def _queue(self, message: Any) -> None:
+    def _queue(self, message: Any) -> bool:
         connection = _connection(self._database or _setting("ROTA_MAIL_DATABASE") or "default")
         mailer = load_mailer(self._mailer or _setting("ROTA_MAILER"))
+        metadata = None
+        cause = logged_job.get() or getattr(running_job(), "_claimed", None)
+        if cause is not None and cause.task == mailer.task.name:  # a log handler or a hook reports on another message
+            if _REPORTS_ON in (METADATA.read(cause.context) or {}):
+                return False  # a report on a report would never end
+            metadata = {_REPORTS_ON: cause.id}
         rendered = render_django_message(mailer, message)
-        if connection is None:
-            mailer.deliver_later(rendered)
-            return
-        with _protect_transaction(connection) if self.fail_silently else nullcontext():
-            mailer.deliver_later(rendered, connection=connection)
+        with _protect_transaction(connection) if self.fail_silently and connection is not None else nullcontext():
+            mailer.deliver_later(rendered, connection=connection, metadata=metadata)
+        if lost := _anymail_options(message):
+            _warn_of_anymail(lost)
+        return True
+
+
+def _anymail_options(message: Any) -> tuple[str, ...]:
+    """Return the attributes that only a provider's API would use. Anymail also reads them from a plain message."""
+    unset = getattr(sys.modules.get("anymail.utils"), "UNSET", None)
+    return tuple(
+        name for name in _ANYMAIL_OPTIONS if (value := getattr(message, name, None)) is not None and value is not unset
+    )
+
+
+@lru_cache(64)
+def _warn_of_anymail(names: tuple[str, ...]) -> None:
+    log.warning("an email is queued without its %s: %s", ", ".join(names), _ANYMAIL_REMEDY)
 
 
 @contextmanager
@@ -118,7 +148,7 @@ class _SilentHandover(DeferredInsert):
 
     def __call__(self) -> None:
         with _silenced():
-            self.insert()
+            self.run()
 
 
 def render_django_message(mailer: Mailer, message: Any) -> RenderedMessage:
@@ -137,7 +167,9 @@ def render_django_message(mailer: Mailer, message: Any) -> RenderedMessage:
             parsed.replace_header(name, address_header(name, ", ".join(map(str, given))))
     del parsed["Bcc"]
     parsed["Bcc"] = ", ".join(mailbox.address for mailbox in to)
-    rendered = mailer.letter(parsed)
+    if "template_id" in _anymail_options(message) and not (message.body or getattr(message, "alternatives", None)):
+        raise MessageRefused(f"the message has a template_id and no body: {_ANYMAIL_REMEDY}")
+    rendered = mailer._render(parsed, needs_body=False)
     return replace(rendered, sender=sender.address, recipients=unique_addresses(to), utf8=rendered.utf8 or sender.utf8)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import random
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 from email.message import EmailMessage
 from hashlib import sha256
@@ -66,6 +67,7 @@ class LaterOptions(TypedDict, total=False):
     key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None
     max_attempts: int | None
     connection: UserConnection | None
+    metadata: Mapping[str, str] | None
 
 
 class Mailer:
@@ -203,8 +205,9 @@ class Mailer:
         Traceback (most recent call last):
         rota.mail.errors.MessageRefused: To: 'nobody' is not a valid address: an email address must have an @-sign
         """
-        if isinstance(message, RenderedMessage):
-            return message
+        return message if isinstance(message, RenderedMessage) else self._render(message)
+
+    def _render(self, message: EmailMessage, *, needs_body: bool = True) -> RenderedMessage:
         now = self._app.now()
         return render_message(
             message,
@@ -212,6 +215,7 @@ class Mailer:
             now=to_datetime(machine_now() if now is None else now),
             domain_id=new_id(),
             max_size=self._max_size,
+            needs_body=needs_body,
         )
 
     def close(self) -> None:
@@ -247,7 +251,9 @@ class Mailer:
         for recipients, delay in ((delivery.put_off, _DEFERRED_DELAY), (delivery.refused, 0.0)):
             if recipients:
                 remainder = replace(rendered, recipients=tuple(recipients))
-                task = self.task.using(queue=job.queue, priority=job.priority, max_attempts=job.max_attempts)
+                task = self.task.using(
+                    queue=job.queue, priority=job.priority, max_attempts=job.max_attempts, metadata=job.metadata or None
+                )
                 task.using(delay=delay, key=_remainder_key(job.id, remainder)).enqueue(remainder)
 
 

@@ -17,6 +17,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import Inserted, Link, NewJob
 from rota.model.control import Abandon
 from rota.rules.options import Options
+from rota.tasks.conversion import as_task
 from rota.tasks.enqueue_hooks import HookedEnqueue
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.named_task import NamedTask
@@ -103,6 +104,7 @@ class Children:
 
 def children_of(task: object, client: Enqueuer) -> Children:
     """Raise `ConfigError` unless the jobs of this task can be gathered by a job of this client's app."""
+    task = as_task(task)
     if isinstance(task, BoundTask):
         declared, connection = task._task, task._connection
         if not declared.keep_result and declared.signature.returns_value():

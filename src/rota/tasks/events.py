@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable
+from contextvars import ContextVar
 from enum import StrEnum
 from typing import assert_never
 
@@ -96,6 +97,10 @@ def lost(job: Lost) -> Event:
     """Return the event for a job whose worker was lost."""
     result = "queued again" if job.state is State.QUEUED else f"now {job.state}"
     return Event(EventKind.LOST, job.id, job.task, job.queue, job.attempt, 0, reason=f"worker {job.who} was lost; {result}")
+
+
+logged_job: ContextVar[Claimed | None] = ContextVar("rota_logged_job", default=None)
+"""The job whose outcome is being logged, for a handler that enqueues."""
 
 
 def log_event(events: Iterable[Event]) -> None:

@@ -15,7 +15,7 @@ from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.progress_bar import ProgressBar
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError, StoreUnavailable, WaitTimeout
-from rota.model import JobRow, State, Transition
+from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.rules.options import Options, check_flag
 from rota.tasks.current_job import attempt_of, running_job
@@ -202,7 +202,7 @@ class Map:
         ids = [job.id for jobs in (self._sender.unsent, self._sender.sent) for job in jobs.values()]
         if ids and not self.task.client.app.eager:
             try:
-                self.task.client.change(Transition.CANCEL, ids, only=WAITING)
+                self.task.client.cancel_own(ids, WAITING)
             except RotaError as error:
                 log.warning("up to %d jobs of %s.map were not cancelled, and will run: %s", len(ids), self.task.name, error)
 

@@ -107,6 +107,12 @@ class TaskDefaults(CommonOptions, total=False):
     strict_steps: StrictSteps
 
 
+class CallRecorder(Protocol):
+    def recorded(self, job: NewJob, args: tuple[Any, ...]) -> NewJob:
+        """Add to a new job what its payload does not say about the positional arguments."""
+        ...
+
+
 class Configurable(Generic[U_co]):
     """A task whose jobs take options. The signature of `using` is the list of those options."""
 
@@ -503,7 +509,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             failure = error
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
-            is_complete = task.fair is None and task._decorated is None and task.batching is None
+            is_complete = task.fair is None and task._recorder is None and task.batching is None
             return new if is_complete else task._completed(new, args, kwargs)
         is_item = task.batching is not None
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits, is_item):
@@ -579,7 +585,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         """Whether its jobs run on a worker's event loop."""
         called = as_called(function)
         self.signature = Signature(called, keep_result)
-        self._decorated = called if isinstance(called, Decorated) else None
+        self._recorder: CallRecorder | None = called if isinstance(called, Decorated) else None
         self.entry_point = entry_point(function)
         """What a job calls in place of a decorated function."""
         self.second_import = False
@@ -664,7 +670,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         """Add what the task derives from a call."""
-        job = job if self._decorated is None else self._decorated.recorded(job, args)
+        job = job if self._recorder is None else self._recorder.recorded(job, args)
         return job if self.fair is None else self.fair.add_to(job, args, kwargs)
 
     def __set_name__(self, owner: type, name: str) -> None:

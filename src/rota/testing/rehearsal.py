@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from rota.app import Rota, rehearsal
+from rota.app.app import TaskOrName
 from rota.model.rehearsal import RehearsedJob
+from rota.tasks.conversion import task_name
 
 __all__ = ["RehearsedJob", "rehearse"]
 
 
-def rehearse(app: Rota, *tasks: str) -> list[RehearsedJob]:
+def rehearse(app: Rota, *tasks: TaskOrName) -> list[RehearsedJob]:
     """Return what the app's code would make of each unfinished job in its store, or of those of these tasks, newest first.
 
     It replays saved steps, calls no step and writes nothing. Code outside steps runs, as in every replay. Until it returns,
@@ -34,5 +36,5 @@ def rehearse(app: Rota, *tasks: str) -> list[RehearsedJob]:
     >>> new.close()
     """
     jobs: list[RehearsedJob] = []
-    rehearsal.rehearse(app, tasks, jobs.append)
+    rehearsal.rehearse(app, [task_name(task) for task in tasks], jobs.append)
     return jobs

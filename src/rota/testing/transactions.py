@@ -25,9 +25,9 @@ from rota.tasks.events import Event
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
-    from rota.testing import joined_store
+    from rota.stores.transactions import joined_store
 else:
-    joined_store = LazyModule("rota.testing.joined_store")
+    joined_store = LazyModule("rota.stores.transactions.joined_store")
 
 
 @dataclass

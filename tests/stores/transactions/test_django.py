@@ -173,11 +173,11 @@ def test_a_store_elsewhere_gets_a_message_to_a_key_after_the_commit(sqlite_shop:
 def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
     job = sqlite_shop.send_receipt.enqueue(1)
     assert (job.signal("end", 1), job.post("turn", 1, id="first")) == (True, True)
+    (cancelled := sqlite_shop.send_receipt.enqueue(2)).cancel()
     with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
         assert (job.signal("end", 2), job.post("turn", 2, id="first")) == (False, False)
         assert connection.run_on_commit == []
-        job.cancel()
-        for send in (job.signal, job.post):
+        for send in (cancelled.signal, cancelled.post):
             with pytest.raises(MoveRefused):
                 send("other", 3)
 

@@ -34,7 +34,10 @@ def find_app(spec: str, folder: Path) -> Rota:
         module = import_by_path(location, folder, spec)
     else:
         module, attribute = import_by_name(location, attribute, folder, spec)
-    return _resolve_attribute(module, attribute or "app", spec)
+    app = _resolve_attribute(module, attribute or "app", spec)
+    if (host := vars(app).get("_host")) is not None:  # only a framework's app has one yet
+        host.load()
+    return app
 
 
 def second_import_warning(spec: str, app: Rota) -> str | None:

@@ -64,7 +64,7 @@ class Continuations:
             )
         if not implements(store := run.client.app.store, "take_message"):
             run.fail(NotSupported(f"the store {store.url} does not support continue_as_new: use SQLite, Postgres or Redis"))
-        self.args = run.attempt.task.signature.encode(args, kwargs, run.client.max_payload)
+        self.args = run.attempt.task.signature.encode_continuation(args, kwargs, run.client.max_payload)
         raise Continue
 
     def prepare(self, streams: tuple[tuple[str, int], ...], mark: str | None) -> Continuation | None:

@@ -18,7 +18,7 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import Waits
-from rota.model import Link, State, Transition, Waiting
+from rota.model import Link, State, Waiting
 from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, is_missing
@@ -138,7 +138,7 @@ class Gathers:
         call.unsuccessful = [each for each in self._final_links(call.step) if each.outcome is not State.SUCCEEDED]
         if unfinished := [each.parent or "" for each in call.unsuccessful if each.outcome is None]:
             self._run.check_not_stopped()
-            self._run.client.change(Transition.CANCEL, unfinished)
+            self._run.client.cancel_own(unfinished)
             why = "the timeout has passed" if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
             raise GatherFailed(f"{jobs} were cancelled, because {why}")
 

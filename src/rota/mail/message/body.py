@@ -34,12 +34,12 @@ M = TypeVar("M", bound=Message)
 _IDENTITY_ENCODINGS = ("", "7bit", "8bit", "binary")
 
 
-def render_body(message: EmailMessage) -> tuple[list[str], str]:
-    r"""Return the MIME header lines and the body, with `\n` line endings. Raises `MessageRefused` if there is no body.
+def render_body(message: EmailMessage, *, needs_body: bool = True) -> tuple[list[str], str]:
+    r"""Return the MIME header lines and the body, with `\n` line endings. Raises `MessageRefused` if a needed body is missing.
 
     Parts with long lines or non-ASCII bytes are encoded. The message is not modified.
     """
-    if not any(_has_content(part) for part in message.walk()):
+    if needs_body and not any(_has_content(part) for part in message.walk()):
         raise MessageRefused("the message has no body: add text, HTML or an attachment")
     copy = _copy_structure(message)
     for name in {name.lower() for name, _ in copy.raw_items()}:

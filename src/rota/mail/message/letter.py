@@ -51,7 +51,7 @@ class RenderedMessage(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 def render_message(
-    message: EmailMessage, *, sender: str | None, now: datetime, domain_id: str, max_size: int
+    message: EmailMessage, *, sender: str | None, now: datetime, domain_id: str, max_size: int, needs_body: bool = True
 ) -> RenderedMessage:
     """Validate and render a message without modifying it. Raises `MessageRefused`.
 
@@ -61,7 +61,7 @@ def render_message(
     to = headers.recipients()
     if not to:
         raise MessageRefused("the message has no recipient: set To, Cc or Bcc")
-    mime, body = render_body(message)
+    mime, body = render_body(message, needs_body=needs_body)
     head, utf8 = headers.render(now, domain_id)
     content = "\n".join([*head, *mime]) + "\n\n" + body
     _check_lines(content, utf8)

@@ -688,7 +688,7 @@ class SqlStore:
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         changes = self._database.transaction(lambda run: transitions.change(run, Transition.RETRY, ids, now, only, fresh=True))
-        settle_if_pending(self._database, now)
+        self._after_change(now)
         return [changes[job] for job in ids]
 
     def retry_keeping_signals(
@@ -698,7 +698,7 @@ class SqlStore:
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
         changed = self._database.transaction(lambda run: transitions.retry_from(run, id, restart, now, only))
-        settle_if_pending(self._database, now)
+        self._after_change(now)
         return changed
 
     def change(
@@ -707,8 +707,11 @@ class SqlStore:
         if not ids:
             return []
         changes = self._database.transaction(lambda run: transitions.change(run, move, ids, now, only))
-        settle_if_pending(self._database, now)
+        self._after_change(now)
         return [changes[job] for job in ids]
+
+    def _after_change(self, now: Micros | None) -> None:
+        settle_if_pending(self._database, now)
 
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         if not ids:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from importlib import import_module
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
@@ -22,6 +22,7 @@ __all__ = [
     "ConnectionAdapter",
     "WrongDatabase",
     "adapter_for",
+    "any_adapter",
     "arun_steps",
     "async_adapter",
     "check_known",
@@ -61,6 +62,11 @@ def check_known(connection: object) -> None:
 def needs_thread(connection: object) -> bool:
     """Return whether an async call with this connection, or with none, makes the blocking call in a thread."""
     return connection is None or isinstance(connection, Deferring)
+
+
+def any_adapter(connection: object) -> Any:
+    """Like `adapter_for`, also for the connection of an `@app.transaction`."""
+    return connection if isinstance(connection, TwoWayAdapter) else adapter_for(connection)
 
 
 def sync_adapter(connection: object, call: str) -> ConnectionAdapter:

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Awaitable, Callable, Iterable
 from itertools import repeat
 from typing import Any
 
 from rota._utils.clock import Micros
-from rota.codec.failures import kind_and_message
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob, TaskRow
 from rota.stores.base import Store
@@ -25,11 +23,9 @@ from rota.stores.transactions import (
     run_steps,
     sync_adapter,
 )
+from rota.stores.transactions.deferred import DeferredInsert
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Observer, Uncommitted
-
-log = logging.getLogger("rota")
-_MAX_LOGGED_JOBS = 20
 
 
 def insert(
@@ -55,9 +51,10 @@ def insert(
         after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
         if after_commit is None:
             raise
-    deferred = DeferredInsert(list(jobs), opened, now)
+    deferred = DeferredInsert(list(jobs), opened, adapter, now)
     after_commit(deferred)
-    return [Inserted(job.id) for job in deferred.jobs]
+    store()  # under Django's `TestCase`, this inserts them
+    return [deferred.stored.get(job.id) or Inserted(job.id) for job in deferred.jobs]
 
 
 def insert_through(
@@ -73,41 +70,6 @@ def insert_through(
         inserted = run_steps(store, adapter, insert_steps(jobs, now()))
         remember(adapter.follow(in_test=observer is not None), store, first, jobs, inserted, observer)
         return inserted
-
-
-class DeferredInsert:
-    """An `on_commit` callback that inserts jobs whose transaction is in another database."""
-
-    def __init__(self, jobs: list[NewJob], store: Store, now: Callable[[], Micros | None]) -> None:
-        self.jobs = jobs
-        self.store = store
-        self.done = False
-        self.stored: dict[str, str] = {}
-        """By a job's id, the id that it has in the store, which is another if its key was taken."""
-        self._now = now
-
-    def __call__(self) -> None:
-        """Insert the jobs. A failure is also logged, because a caller that catches it may assume a rollback."""
-        try:
-            self.insert()
-        except Exception as error:
-            names = [f"{job.task} {job.id}" for job in self.jobs[:_MAX_LOGGED_JOBS]]
-            if len(self.jobs) > len(names):
-                names.append(f"{len(self.jobs) - len(names)} more")
-            log.error(
-                "the transaction committed, but storing its jobs failed (%s): enqueue %s again, and any later jobs of that "
-                "transaction, whose on_commit callbacks Django skips",
-                kind_and_message(error),
-                ", ".join(names),
-            )
-            raise
-
-    def insert(self) -> None:
-        """Insert the jobs, unless that is already done."""
-        if not self.done:  # a test can call it more than once
-            inserted = self.store.insert(self.jobs, self._now())
-            self.stored = {job.id: each.id for job, each in zip(self.jobs, inserted, strict=True)}
-            self.done = True
 
 
 async def ainsert(

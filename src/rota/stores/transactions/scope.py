@@ -5,8 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from typing import TYPE_CHECKING
 
+from rota._utils.loops import running_loop
 from rota.errors import ConfigError
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
 
 _scopes: ContextVar[tuple[ConnectionScope, ...]] = ContextVar("rota_scopes", default=())
 
@@ -17,17 +22,18 @@ class ConnectionScope:
     Asyncio tasks started inside the scope belong to it, and other threads do not. After it exits, it applies nowhere.
     """
 
-    __slots__ = ("_open", "connection", "owner")
+    __slots__ = ("_open", "connection", "loop", "owner")
 
     def __init__(self, owner: object, connection: object) -> None:
         self.owner = owner
         self.connection = connection
         self._open = False
+        self.loop: AbstractEventLoop | None = None
 
     def __enter__(self) -> None:
         if self._open:
             raise ConfigError("this connection scope is already open: call app.within(connection) for each `with` block")
-        self._open = True
+        self._open, self.loop = True, running_loop()
         _scopes.set((*_scopes.get(), self))
 
     def __exit__(self, *_: object) -> None:

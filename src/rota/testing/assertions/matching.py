@@ -23,6 +23,7 @@ from rota.model.batches import group_in
 from rota.model.context_facts import METADATA
 from rota.rules.options import Options, apply, explicit_options, timeout_in
 from rota.tasks.calls import job_with_outputs
+from rota.tasks.conversion import ForeignTask, as_task
 from rota.tasks.named_task import NamedTask
 from rota.tasks.outputs import Output
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
@@ -39,7 +40,7 @@ _BATCHED = "no longer known, because the item has left its wait for a batch"
 _CLAIMED = "no longer known, because the job was claimed"
 
 
-Target = BoundTask[..., Any] | NamedTask
+Target = BoundTask[..., Any] | NamedTask | ForeignTask
 """A task, with or without options, or a task referred to by name."""
 
 
@@ -89,6 +90,7 @@ class Expected:
     @classmethod
     def of(cls, target: Target, args: tuple[Any, ...] = (), kwargs: Mapping[str, Any] | None = None) -> Expected:
         """Build the expectation for a call. Raises `ArgumentsError` if the task does not accept these arguments."""
+        target = as_task(target)
         if isinstance(target, BoundTask):
             inner = target._task
             app, name, options, given = _app(inner.client), inner.name, target._options, target._given

@@ -20,7 +20,7 @@ from rota.stores.fallback import extended
 from rota.stores.sql import lasting_keys, rows
 from rota.stores.sql.workflows import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
-from rota.stores.transactions.enqueue import DeferredInsert
+from rota.stores.transactions.deferred import DeferredInsert
 from rota.stores.transactions.scope import ConnectionScope
 from rota.testing.assertions.dependencies import LinkedRow, linked
 from rota.testing.assertions.matching import Expected

@@ -1,4 +1,4 @@
-"""A view of a SQL store that runs every operation in a test's open transaction, on the test's own connection."""
+"""A view of a SQL store that runs every operation in the caller's open transaction: for tests, and for changes to jobs."""
 
 from __future__ import annotations
 
@@ -11,8 +11,9 @@ from typing import Any, TypeVar, cast
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
-from rota.errors import ConfigError, StoreError
+from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import Inserted, Lost, NewJob
+from rota.stores.base import Store
 from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Steps
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.chunks import chunked
@@ -20,11 +21,35 @@ from rota.stores.sql.database import Database, Run, Send
 from rota.stores.sql.insert import add_detached
 from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
+from rota.stores.sql.transactional import lock_steps
 from rota.stores.sqlite.database import run_call
 from rota.stores.sqlite.queries import Cursor
-from rota.stores.transactions import ConnectionAdapter, adapter_for
+from rota.stores.transactions import achecked_dialect, any_adapter, checked_dialect
+from rota.stores.transactions.adapter import Activity, TwoWayAdapter
 
 T = TypeVar("T")
+
+
+class CannotJoin(Exception):
+    """The connection is to the store's database, and still cannot carry a change."""
+
+
+def store_for_changes(store: Store, connection: object, loop: asyncio.AbstractEventLoop | None) -> Store:
+    """Return the store inside the connection's transaction, or the store itself if the connection commits each statement.
+
+    Raises `WrongDatabase` or `NotSupported` if the store is elsewhere, and `CannotJoin`. It blocks.
+    """
+    adapter = any_adapter(connection)
+    if not _is_async(adapter):
+        checked_dialect(store, adapter)
+    elif loop is None or loop is running_loop():
+        raise CannotJoin("a blocking call cannot use an async connection: await the async variant, such as acancel")
+    else:
+        asyncio.run_coroutine_threadsafe(achecked_dialect(store, adapter), loop).result()
+    if not isinstance(store, SqlStore):
+        raise NotSupported(f"the store {store.url} cannot change jobs in your transaction")
+    view = _ChangingStore(store, lambda: connection, loop)
+    return cast(Store, view) if view.begin() else store
 
 
 class JoinedStore(SqlStore):
@@ -64,6 +89,21 @@ class JoinedStore(SqlStore):
                 database.run("back_to_mark")
 
 
+class _ChangingStore(JoinedStore):
+    def begin(self) -> bool:
+        """Begin a transaction as any statement would, and return whether it stays open."""
+        database, dialect = self._joined, self.dialect()
+        if database.kind == "sqlite":
+            database.run_steps(lock_steps(), dialect)
+        elif not database.run_steps(dialect.may("rota_jobs"), dialect)[1]:  # type: ignore[attr-defined]
+            raise CannotJoin("the connection's role may not change Rota's tables: grant it update and delete on them")
+        return database.is_in_transaction()
+
+    def _after_change(self, now: Micros | None) -> None:
+        """Leave the jobs that depend on these to a worker. Settling here would lock other jobs until the caller commits."""
+        self._joined.read("notify_enqueued", {})
+
+
 class _JoinedDatabase:
     """The queries of a `Database`, with a savepoint for each of its transactions. The store's own database does the rest."""
 
@@ -81,12 +121,12 @@ class _JoinedDatabase:
         if self.kind == "sqlite":
             return run_call(cast(Cursor, self), query, params)
         steps: Steps[list[Row]] = self._dialect.wrap(_one(query, {**params, "durable": True}))  # type: ignore[attr-defined]
-        return self._run_steps(steps, self._dialect)
+        return self.run_steps(steps, self._dialect)
 
     def run(self, query: str, params: Params | None = None, part: slice | None = None) -> list[Row]:
         """Run a query's statements, or a part of them, like SQLite's `Cursor`."""
         dialect = self._dialect if part is None else cast(Dialect, _Part(self._dialect, part))
-        return self._run_steps(_one(query, params or {}), dialect)
+        return self.run_steps(_one(query, params or {}), dialect)
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         return self.transaction(lambda run: [run(*call) for call in calls])
@@ -120,6 +160,11 @@ class _JoinedDatabase:
             lambda run: linker.link(run, [each for chunk in chunks for each in add_detached(run, chunk, now)])
         )
 
+    def is_in_transaction(self) -> bool:
+        if isinstance(adapter := any_adapter(self._connection()), TwoWayAdapter):
+            return True
+        return (self._on_loop(adapter.aactivity) if _is_async(adapter) else adapter.activity()) is not Activity.NONE
+
     def savepoint(self) -> Any:
         """Return the innermost savepoint of a SQLAlchemy connection."""
         return getattr(self._connection(), "get_nested_transaction", lambda: None)()
@@ -132,13 +177,13 @@ class _JoinedDatabase:
 
         return self._on_loop(partial(greenlet_spawn, call))
 
-    def _run_steps(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run_steps(self, steps: Steps[T], dialect: Dialect) -> T:
         self._check_may_block()
-        adapter = adapter_for(self._connection())
+        adapter = any_adapter(self._connection())
         with self._lock:
-            if isinstance(adapter, ConnectionAdapter):
-                return self.on_connection(partial(adapter.run, steps, dialect))
-            return self._on_loop(partial(adapter.arun, steps, dialect))
+            if not _is_async(adapter):
+                return cast(T, self.on_connection(partial(adapter.run, steps, dialect)))
+            return cast(T, self._on_loop(partial(adapter.arun, steps, dialect)))
 
     def _on_loop(self, call: Callable[[], Coroutine[Any, Any, T]]) -> T:
         assert self._loop is not None
@@ -146,7 +191,7 @@ class _JoinedDatabase:
 
     def _is_async(self) -> bool:
         connection = self._connection()
-        if not isinstance(adapter_for(connection), ConnectionAdapter):
+        if _is_async(any_adapter(connection)):
             return True
         return bool(getattr(getattr(connection, "dialect", None), "is_async", False))
 
@@ -174,6 +219,10 @@ class _Part:
 
     def rows(self, query: str, answers: Sequence[Sequence[Row]]) -> list[Row]:
         return [] if self._part.start else self._dialect.rows(query, [*answers, *[[]] * (self._count - len(answers))])
+
+
+def _is_async(adapter: object) -> bool:
+    return not hasattr(adapter, "check")
 
 
 def _one(query: str, params: Params) -> Steps[list[Row]]:

@@ -1,0 +1,82 @@
+"""Cancels, retries, edits and deletes jobs in the caller's transaction, or after its commit."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Sequence
+from functools import lru_cache
+
+from rota._utils.ids import is_id
+from rota.admin.jobs import check_ids, was_applied
+from rota.app.client_protocol import ClientProtocol
+from rota.errors import NotSupported
+from rota.model import Changed, State, Transition
+from rota.model.states import WAITING
+from rota.stores.base import Store
+from rota.stores.base.dialect import WrongDatabase
+from rota.stores.transactions import any_adapter
+from rota.stores.transactions.adapter import Activity
+from rota.stores.transactions.deferred import DeferredCall, JoinedChange, pending_inserts
+from rota.stores.transactions.joined_store import CannotJoin, store_for_changes
+from rota.stores.transactions.scope import ConnectionScope
+
+log = logging.getLogger("rota")
+
+Change = Callable[[Store, Sequence[str]], list[Changed]]
+
+
+def apply(client: ClientProtocol, connection: object, move: Transition, ids: Sequence[str], change: Change) -> list[Changed]:
+    """Make a change in this connection's transaction. If the store is elsewhere, return what its commit is expected to do."""
+    store, adapter, ids = client.app.lazy_store.open_for_transaction(), any_adapter(connection), check_ids(ids)
+    if (joined := joined_store(client, connection, ids)) is not None:
+        return change(joined, ids)
+    states = {job.id: State.QUEUED for each in pending_inserts(adapter) if not each.done for job in each.jobs}
+    states |= {row.id: row.state for row in store.get([id for id in ids if is_id(id)])}
+    expected = [_expected(move, id, states.get(id)) for id in ids]
+
+    def after_commit(*ids: str) -> list[Changed]:
+        changed = change(store, ids)
+        for promised, actual in zip(expected, changed, strict=True):
+            if is_returned and was_applied(move, promised) and not was_applied(move, actual):
+                why = actual.refusal or f"it is {actual.before or 'gone'}"
+                log.warning("the transaction committed, but job %s refused its %s: %s", actual.id, move, why)
+        return changed
+
+    is_returned = False
+    adapter.after_commit(deferred := DeferredCall(store, adapter, f"{move} was not made", after_commit, ids))
+    client.app.lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the change
+    is_returned = True
+    return deferred.result or expected
+
+
+def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] | None = None) -> Store | None:
+    """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit."""
+    scope, store, adapter = ConnectionScope.of(client), client.app.lazy_store.open_for_transaction(), any_adapter(connection)
+    has_callbacks = hasattr(adapter, "after_commit")
+    try:
+        joined = store_for_changes(store, connection, None if scope is None else scope.loop)
+        if has_callbacks and joined is not store and adapter.native.in_atomic_block:
+            adapter.after_commit(JoinedChange(ids or ()))
+        return joined
+    except (WrongDatabase, NotSupported):
+        if has_callbacks and ids is not None:
+            return None
+        if not has_callbacks or adapter.activity() is not Activity.NONE:
+            _warn("the connection is not to the store's database")
+    except CannotJoin as error:
+        _warn(str(error))
+    return client.app.store
+
+
+def _expected(move: Transition, id: str, state: State | None) -> Changed:
+    after = state
+    if move is Transition.CANCEL and state in WAITING:
+        after = State.CANCELLED
+    elif move in (Transition.RETRY, Transition.DELETE) and state not in (None, State.RUNNING):
+        after = State.QUEUED if move is Transition.RETRY else None
+    return Changed(id, state, after)
+
+
+@lru_cache(16)
+def _warn(why: str) -> None:
+    log.warning("a job is changed outside the open transaction, so a rollback will not undo that, because %s", why)

@@ -1,0 +1,120 @@
+"""Writes that wait for the commit of a transaction in another database than the store's."""
+
+from __future__ import annotations
+
+import logging
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from typing import Generic, TypeVar
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.codec.failures import kind_and_message
+from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge
+from rota.model import Inserted, NewJob
+from rota.stores.base import Store
+
+log = logging.getLogger("rota")
+_MAX_LOGGED_JOBS = 20
+
+T = TypeVar("T")
+
+
+class Deferred(ABC):
+    """An `on_commit` callback. It writes once, although a test can call it more often."""
+
+    def __init__(self, store: Store) -> None:
+        self.store = store
+        self.done = False
+
+    def __call__(self) -> None:
+        self.run()
+
+    def run(self) -> None:
+        if not self.done:
+            self._write()
+            self.done = True
+
+    @abstractmethod
+    def _write(self) -> None: ...
+
+
+class DeferredInsert(Deferred):
+    def __init__(self, jobs: list[NewJob], store: Store, adapter: object, now: Callable[[], Micros | None]) -> None:
+        super().__init__(store)
+        self.jobs = jobs
+        self._earlier = pending_inserts(adapter) if any(job.after for job in jobs) else []
+        self.stored: dict[str, Inserted] = {}
+        """By a job's id, the job in the store, which is another if its key was taken."""
+        self._now = now
+
+    def __call__(self) -> None:
+        """Insert the jobs. A failure is also logged, because a caller that catches it may assume a rollback."""
+        try:
+            self.run()
+        except Exception as error:
+            names = [f"{job.task} {job.id}" for job in self.jobs[:_MAX_LOGGED_JOBS]]
+            if len(self.jobs) > len(names):
+                names.append(f"{len(self.jobs) - len(names)} more")
+            log.error(
+                "the transaction committed, but storing its jobs failed (%s): enqueue %s again, and any later jobs of that "
+                "transaction, whose on_commit callbacks Django skips",
+                kind_and_message(error),
+                ", ".join(names),
+            )
+            raise
+
+    def _write(self) -> None:
+        inserted = self.store.insert([self._after_holders(job) for job in self.jobs], self._now())
+        self.stored = dict(zip((job.id for job in self.jobs), inserted, strict=True))
+
+    def _after_holders(self, job: NewJob) -> NewJob:
+        """Make a job follow the holder of its parent's key, as it would have if the parent's enqueue had known of that."""
+        after, args = [], job.args
+        for dependency in job.after:
+            after.append(replace(dependency, parent=(holder := _stored_id(self._earlier, dependency.parent))))
+            args = args.replace(dependency.parent, holder) if dependency.output else args
+        return replace(job, after=tuple(after), args=args) if after else job
+
+
+class DeferredCall(Deferred, Generic[T]):
+    """Any other write. `call` takes the ids of its `jobs`, and `what` completes "its …", as in "signal was not sent"."""
+
+    result: T | None = None
+    is_void = False
+    """Set by a test whose class data has used it up."""
+
+    def __init__(self, store: Store, adapter: object, what: str, call: Callable[..., T], jobs: Sequence[str] = ()) -> None:
+        super().__init__(store)
+        self.jobs = jobs
+        self._what = what
+        self._call = call
+        self._inserts = pending_inserts(adapter) if jobs else []
+        """If one of them finds a job's key taken, the job that holds it is meant."""
+
+    def _write(self) -> None:
+        ids = [_stored_id(self._inserts, id) for id in self.jobs]
+        try:
+            self.result = None if self.is_void else self._call(*ids)
+        except (JobNotFound, MoveRefused, PayloadTooLarge, ConfigError) as error:  # Django would skip the later callbacks
+            log.warning("the transaction committed, but its %s: %s", self._what, error)
+
+
+class JoinedChange:
+    """Records that the transaction itself has changed jobs. As an `on_commit` callback, it goes with a savepoint's rollback."""
+
+    def __init__(self, jobs: Sequence[str]) -> None:
+        self.jobs = jobs
+
+    def __call__(self) -> None:
+        pass
+
+
+def _stored_id(inserts: list[DeferredInsert], id: str) -> str:
+    return next((each.stored[id].id for each in inserts if id in each.stored), id)
+
+
+def pending_inserts(adapter: object) -> list[DeferredInsert]:
+    pending: Callable[[], list[object]] = getattr(adapter, "pending_callbacks", list)
+    return [each for each in pending() if isinstance(each, DeferredInsert)]
