@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import sys
 import time
 from collections.abc import Callable
 from contextvars import ContextVar
@@ -12,13 +13,14 @@ from weakref import WeakValueDictionary
 
 from rota._utils.clock import monotonic
 from rota._utils.threads import call_blocking
-from rota.errors import ConfigError, ResourceError, StoreUnavailable
+from rota.codec import kind_and_message
+from rota.errors import ConfigError, ResourceError, RotaError, StoreUnavailable
 from rota.model.control import Abandon
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
-from rota.stores.transactions.enqueue import DeferredInsert
-from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted
+from rota.stores.transactions.deferred import Deferred
+from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, set_marker
 from rota.stores.transactions.turns import Turn
 from rota.tasks.app_protocol import App
 from rota.tasks.runtime import run_lending_loop
@@ -60,6 +62,8 @@ class OpenTransaction:
         self._turn = Turn("" if self._store is None else self._store.url)
         self._entered: Entered | None = None
         self._connection: DeclaredConnection | None = None
+        self._marked: object = None
+        """The adapter, if the transaction began with a savepoint by which to recognize it."""
         self._watch = Watch()
         self._later = AfterCommit(self.name, self._watch, self._check_open)
 
@@ -85,6 +89,8 @@ class OpenTransaction:
             await self._begin(is_async=is_async)
         except BaseException as error:
             await self.close(error, None)
+            if isinstance(error, getattr(sys.modules.get("django.core.exceptions"), "SynchronousOnlyOperation", ())):
+                raise self._needs_sync_work() from error
             raise
         self._declared.is_elsewhere = not self.joins
         if not self._takes_turns():
@@ -104,6 +110,14 @@ class OpenTransaction:
             self._check_open()
         return self._connection if self.joins and not app.eager else self._later
 
+    def is_ending_here(self, declared: object) -> bool:
+        """Return whether a callback asks for it just before the commit. Raises for one that asks after the commit."""
+        if self._state is not _State.ENDING or _ending.get() is not self._mark:
+            return False
+        if self._watch.has_ended():
+            raise ResourceError(f"{self.name} has ended, so a callback after its commit needs a transaction of its own")
+        return declared is self._declared
+
     async def close(self, error: BaseException | None, record: Record | None) -> None:
         """Write the record and let the function commit, or give it the error. Raises any other error."""
         _ending.set(self._mark)
@@ -115,7 +129,7 @@ class OpenTransaction:
         finally:
             self._state = _State.COMMITTED if self._state is _State.COMMITTED else _State.FAILED
             self._watch.close()
-            self.value = self._entered = self._connection = None  # a connection that nobody has closed keeps its locks
+            self.value = self._entered = self._connection = self._marked = None  # an unclosed connection keeps its locks
 
     def _takes_turns(self) -> bool:
         """SQLite has one writer, and the sessions of a test that is rolled back share one connection."""
@@ -133,6 +147,8 @@ class OpenTransaction:
         connection = DeclaredConnection(adapter, self.name, self._check_open)
         if not (connection.blocking or is_async):
             raise ResourceError(f"{self.name} yields {adapter.name}: make its function async")
+        if adapter.name == "a Django connection" and not self._blocking:
+            raise self._needs_sync_work()
         if _users.setdefault(id(connection.native), self) is not self:
             raise ResourceError(
                 f"{self.name} yields a connection that another job or step is using, whose commit would include these writes: "
@@ -142,11 +158,18 @@ class OpenTransaction:
         if (watch := await connection.begin()) is None:
             raise ResourceError(
                 f"{self.name} yields {adapter.name} that commits each statement: yield it inside a transaction, such as "
-                "`with connection.transaction():` or Django's `with atomic():`"
+                "`with connection.transaction():` or Django's `with atomic():`, and not from an AUTOCOMMIT engine"
             )
         self._watch, self._later = watch, AfterCommit(self.name, watch, self._check_open)
         watch.before_commit = self._refuse_early_commit
         self.joins = self._store is not None and await connection.join(self._store)
+        self._marked = adapter if await set_marker(adapter) else None
+
+    def _needs_sync_work(self) -> ResourceError:
+        return ResourceError(
+            f"{self.name} uses Django's connection, whose transactions are synchronous and belong to one thread: use it in a "
+            "task or step that is not async, and not through sync_to_async"
+        )
 
     def _announce(self) -> None:
         if self.joins:
@@ -187,14 +210,31 @@ class OpenTransaction:
             _users.pop(id(self._connection.native), None)
         if error is not None and not self.joins:
             self._state = _State.FAILED
+        was_open = not self._watch.has_ended()
         try:
             if self._entered is not None:
                 await self._entered.exit(error, self.name)
+        except Exception as raised:
+            if error is not None or self.joins:  # the record shows whether it has committed
+                raise
+            self._after_error(raised)
         finally:
             self._turn.end()
+        if error is not None and was_open and self._watch.has_committed():
+            problem = f"{self.name} committed in spite of the error {kind_and_message(error)}"
+            self._work.fail(Abandon(f"{problem}: commit only if its `yield` raises nothing, and not in `finally`"))
         if failure is not None:
             raise failure
         return error is None
+
+    def _after_error(self, error: Exception) -> None:
+        """Go on if the function's error followed its commit, because the jobs are still to be stored. Otherwise raise it."""
+        if self._watch.has_committed():
+            log.error("%s has committed, and then raised %s", self.name, kind_and_message(error), exc_info=error)
+            return
+        if self._later.pending_callbacks() and not self._watch.is_discarded():
+            error.add_note(f"{self.name} may have committed, and nothing that was sent in it is stored: a retry must send it")
+        raise error
 
     async def _before_exit(self, error: BaseException | None, record: Record | None) -> None:
         if (connection := self._connection) is not None:
@@ -205,8 +245,10 @@ class OpenTransaction:
         blocking = self._blocking or (self.joins and connection is not None and connection.blocking)
         try:
             self._check_intact()
+            self._later.drop_rolled_back()
             if connection is not None:
                 await connection.flush()  # before the record, which locks the job
+                await self._check_same()
                 if not self.joins:
                     await check_not_aborted(self.value, blocking=connection.blocking)
             if record is not None:
@@ -229,6 +271,14 @@ class OpenTransaction:
             self._work.fail(ResourceError(f"{problem.format('rolled back')}: {remedy.format('rollback() or close()')}"))
         # A retry would repeat the writes that are committed.
         self._work.fail(Abandon(f"{problem.format('committed')}: {remedy.format('commit()')}"))
+
+    async def _check_same(self) -> None:
+        if self._marked is not None and not await release_marker(self._marked):
+            problem = (
+                f"{self.name} ended before its task or step returned, through a SQL statement or an error that makes the "
+                "database roll back, such as a deadlock: let such an error propagate"
+            )
+            self._work.fail(Abandon(problem) if self.joins else ResourceError(problem))  # it may have committed
 
     async def _after_commit(self, record: Record | None) -> None:
         is_left_open = self._watch.is_left_open()
@@ -253,16 +303,27 @@ class OpenTransaction:
             self._send(calls) if self._blocking else await run_lending_loop(lambda: self._send(calls))
 
     def _send(self, calls: list[Callable[[], object]]) -> None:
-        give_up_at = monotonic() + _OUTAGE_SECONDS
+        """A call that the store refuses fails the job for good: a retry that finds its writes done would hide the loss."""
+        give_up_at, refusals = monotonic() + _OUTAGE_SECONDS, []
         for call in calls:
-            delay = 0.05
-            while True:
-                try:
-                    call.insert() if isinstance(call, DeferredInsert) else call()
-                    break
-                except StoreUnavailable as error:
-                    if error.for_good or self._work.attempt.interrupted or monotonic() >= give_up_at:
-                        error.add_note(f"{self.name} has committed, so a retry repeats its writes")
-                        raise
-                time.sleep(delay)
-                delay = min(2 * delay, 1.0)
+            try:
+                self._send_one(call, give_up_at)
+            except StoreUnavailable:
+                raise
+            except RotaError as error:
+                refusals.append(kind_and_message(error))
+        if refusals:
+            self._work.fail(Abandon(f"{self.name} has committed, but the store refused a part of what it sent: {refusals[0]}"))
+
+    def _send_one(self, call: Callable[[], object], give_up_at: float) -> None:
+        delay = 0.05
+        while True:
+            try:
+                call.run() if isinstance(call, Deferred) else call()
+                return
+            except StoreUnavailable as error:
+                if error.for_good or self._work.attempt.interrupted or monotonic() >= give_up_at:
+                    error.add_note(f"{self.name} has committed, so a retry repeats its writes")
+                    raise
+            time.sleep(delay)
+            delay = min(2 * delay, 1.0)

@@ -133,6 +133,8 @@ class ResourceScope:
         is_transaction = resource.is_transaction
         if (found := self.opened.get(resource)) is not None:
             return found.value
+        if is_transaction and self.transaction is not None and self.transaction.is_ending_here(resource):
+            return self.transaction.value
         if self._is_closed:
             raise _too_late(resource)
         if not is_transaction and (found := self._find_outside(resource)) is not None:

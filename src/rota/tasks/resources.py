@@ -123,6 +123,11 @@ class Transaction(Resource[T]):
         self.announced: set[bool] = set()
         """The values of `is_elsewhere` whose guarantee this process has logged."""
 
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> object:
+            raise AttributeError(f"a transaction has no attribute {name!r}: its get() returns the connection or session")
+
     def __repr__(self) -> str:
         return f"<Transaction {self.name}>"
 

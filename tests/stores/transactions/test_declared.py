@@ -11,10 +11,11 @@ from contextlib import AsyncExitStack, asynccontextmanager, closing, nullcontext
 from contextvars import copy_context
 from inspect import isawaitable
 from typing import Any
+from uuid import uuid4
 
 import psycopg
 import pytest
-from sqlalchemy import text
+from sqlalchemy import event, text
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
@@ -287,6 +288,116 @@ def test_a_caught_error_that_aborts_the_transaction_fails_the_attempt(work: Work
             await (await work.own()).run("select 1 / 0")
 
     assert ("in a savepoint" in work.run(task).reason, work.found()) == (True, ([], []))
+
+
+@on_drivers("sqlite3", "aiosqlite", "SQLAlchemy Session, sqlite3", "Django, sqlite3", "SQLAlchemy Session, psycopg")
+def test_a_rollback_that_the_library_does_not_see_fails_the_attempt(work: Work, driver: tuple[str, str]) -> None:
+    async def task() -> None:
+        await work.order(1)
+        with suppress(Exception):
+            on_sqlite = "insert or rollback into orders (rowid, number) select rowid, number from orders"
+            await (await work.own()).run(on_sqlite if driver[0] == "sqlite" else "rollback")
+        await work.order(2)
+
+    assert ("before its task or step returned" in work.run(task).reason, work.found()[1]) == (True, [])
+
+
+@on_drivers("SQLAlchemy Session, sqlite3", "Django, sqlite3", "asyncpg")
+@pytest.mark.parametrize("elsewhere", [True])
+def test_an_error_after_the_commit_loses_no_jobs(work: Work, driver: tuple[str, str]) -> None:
+    async def pay() -> None:
+        if "Django" in driver[1]:
+            (await work.own()).connection.on_commit(lambda: fail(OSError("the cache is down")))
+        await work.order(1)
+
+    work.after_commit = lambda: fail(OSError("the pool is closed"))
+    assert (str(work.run(pay).status), work.found()) == ("succeeded", ([1], [1]))
+
+
+@on_drivers("sqlite3")
+@pytest.mark.parametrize("elsewhere", [True])
+def test_followers_that_are_stored_after_the_commit(work: Work) -> None:
+    seven = work.app.task(name="seven", keep_result=True)(lambda: 7).using(key="taken")
+    double = work.app.task(name="double", keep_result=True)(lambda number: 2 * number)
+    seven.using(queue="later").enqueue()
+
+    async def task() -> None:
+        await work.own()
+        double.using(after=str(uuid4())).enqueue(0)
+        double.enqueue(seven.enqueue().output)
+        await work.order(1)
+
+    job = work.run(task, max_attempts=3)
+    work.app.drain(["later", "default"])
+    assert ("has committed, but the store refused" in job.reason, job.attempt, work.found()) == (True, 1, ([1], [1]))
+    assert [each.result() for each in work.app.jobs(task=double)] == [14]
+
+
+def test_a_function_that_commits_after_an_error_fails_the_job(sqlite_shop: Shop) -> None:
+    @sqlite_shop.app.transaction
+    def db():
+        with an_engine(sqlite_shop.url) as engine, Session(engine) as session:
+            try:
+                yield session
+            finally:
+                session.commit()
+
+    job = sqlite_shop.app.task(name="work", retry=0)(lambda: (db.get(), fail(Undone()))).enqueue()
+    sqlite_shop.app.drain()
+    assert ("not in `finally`" in job.refresh().reason, job.attempt) == (True, 1)
+
+
+@on_drivers("SQLAlchemy Session, sqlite3")
+def test_callbacks_around_the_commit_may_ask_for_the_transaction(work: Work, caplog) -> None:
+    async def task() -> None:
+        session = work.db.get()
+        event.listen(session, "before_commit", lambda _: seen.append(work.db.get() is session), once=True)
+        work.after_commit = work.db.get
+
+    seen: list[bool] = []
+    assert (str(work.run(task).status), seen) == ("succeeded", [True])
+    assert "needs a transaction of its own" in caplog.text
+
+
+@on_drivers("aiosqlite")
+def test_a_job_that_has_the_write_lock_times_out_while_the_worker_waits_for_it(work: Work) -> None:
+    locked = threading.Event()
+
+    async def hang() -> None:
+        await work.own()
+        locked.set()
+        await asyncio.sleep(600)
+
+    work.app.task(name="other")(lambda: locked.wait(PATIENCE)).enqueue()
+    job = work.enqueue(hang, timeout=0.5)
+    with working(work.app):
+        assert "timed out" in job.wait(20).reason  # the store gives up on the lock after 30 s
+
+
+@on_drivers("Django, sqlite3")
+def test_an_async_task_is_refused_djangos_transaction(work: Work) -> None:
+    async def task() -> None:
+        await asyncio.to_thread(work.db.get)
+
+    job = work.app.task(name="work", max_attempts=1)(task).enqueue()
+    work.app.drain()
+    assert "not async" in job.refresh().reason
+
+
+@FEW
+@ELSEWHERE
+@pytest.mark.slow(unless="^sqlite3|joined.*asyncpg")
+def test_a_cancellation_of_another_job_joins(work: Work) -> None:
+    other, seen = work.receipt.enqueue(9), []
+
+    async def task() -> None:
+        await work.order(1)
+        seen.append(await work.call(other, "cancel"))
+        if current_job().attempt == 1:
+            raise Undone
+
+    assert (str(work.run(task, max_attempts=2).status), seen) == ("succeeded", ["cancelled"] * 2)
+    assert str(other.refresh().status) == "cancelled"
 
 
 @on_drivers("SQLAlchemy Session, sqlite3", "Django, sqlite3")

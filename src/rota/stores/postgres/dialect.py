@@ -122,8 +122,7 @@ class PostgresDialect:
                 )
             case "25006":
                 return StoreUnavailable(
-                    f"your transaction is read-only ({driver}): enqueue in a read-write transaction on a connection to the "
-                    "primary"
+                    f"your transaction is read-only ({driver}): use a read-write transaction on a connection to the primary"
                 )
             case "25P03" | "25P04":
                 return StoreUnavailable(

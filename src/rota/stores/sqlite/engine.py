@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TypeVar
 from weakref import ref
 
-from rota._utils import fork
+from rota._utils import fork, lock_waits
 from rota._utils.clock import monotonic
 from rota.errors import RotaError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration, StoreWarning
@@ -251,10 +251,11 @@ class FileEngine:
     def _with_writer(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
         if self._writer_thread == threading.get_ident():  # it would deadlock, and block all other processes
             raise nested_write_error(self.path)
-        with self._writing, self._errors:
-            writer = self._require_open(self._writer)
-            self._writer_thread = threading.get_ident()
-            try:
+        lock_waits.acquire(lock := self._writing)
+        try:
+            with self._errors:
+                writer = self._require_open(self._writer)
+                self._writer_thread = threading.get_ident()
                 if durable is not self._full_sync:
                     writer.execute(f"pragma synchronous = {self._durable_sync if durable else 'normal'}")
                     self._full_sync = durable
@@ -264,8 +265,9 @@ class FileEngine:
                         f"the SQLite file {changed} was deleted or replaced during a write, which may be lost: try again"
                     )
                 return result
-            finally:
-                self._writer_thread = None
+        finally:
+            self._writer_thread = None
+            lock.release()
 
     def _connect(self, wal: Mapping[str, FileId | None]) -> sqlite3.Connection:
         """Open the database and its write-ahead log. `wal` is the result of `_check_pairing`."""
@@ -424,6 +426,7 @@ class FileEngine:
             except sqlite3.OperationalError as error:
                 if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or monotonic() > deadline:
                     raise
+            lock_waits.do_duty()
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # jitter, not security
 
     def _fetch_one(self, statement: str) -> Row:

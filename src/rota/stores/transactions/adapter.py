@@ -105,6 +105,9 @@ class Deferring(TwoWayAdapter):
     def check(self, dialect: Dialect) -> None:
         raise WrongDatabase(f"{self.name} is not in the store's database")
 
+    def activity(self) -> Activity:
+        return Activity.OPEN
+
     def after_commit(self, call: Callable[[], object]) -> None:
         raise NotImplementedError
 
@@ -119,6 +122,10 @@ class Watch:
 
     def has_ended(self) -> bool:
         return self.transaction is not None and not self.transaction.is_open()
+
+    def has_committed(self) -> bool:
+        """Return whether it is known that the database has confirmed the commit."""
+        return self.transaction is not None and self.transaction.is_committed
 
     def has_failed(self) -> bool:
         """Return whether it is known that the transaction can only roll back."""

@@ -78,6 +78,7 @@ class _Ending:
                 if status == "ROLLBACK" and query.lstrip()[:6].lower() == "commit":
                     transaction.report_failed()
                 transaction.end(discarded=status == "ROLLBACK")
+                transaction.is_committed = status == "COMMIT"
                 forget(self)
 
 

@@ -143,6 +143,11 @@ class AfterCommit(Deferring):
     def pending_callbacks(self) -> list[Callable[[], object]]:
         return [call for call, _ in self._calls]
 
+    def drop_rolled_back(self) -> None:
+        """Decide before the commit, after which an error in Django's `on_commit` callbacks would hide the answer."""
+        with self._lock:
+            self._calls = [(call, lambda: True) for call, is_kept in self._calls if is_kept()]
+
     def committed(self) -> list[Callable[[], object]]:
         """Return the calls in order, except those whose savepoint was rolled back."""
         with self._lock:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from typing import Any, TypeVar
@@ -137,22 +138,41 @@ class _Watch(Watch):
     def __init__(self, connection: Any) -> None:
         super().__init__()
         self._connection = connection
+        self._committed = _Marker(connection)
+        self._thread = threading.current_thread()
         connection.inc_thread_sharing()
 
     def has_ended(self) -> bool:
         return not in_own_transaction(self._connection)
 
+    def has_committed(self) -> bool:
+        return self._committed.is_called
+
     def has_failed(self) -> bool:
         return bool(self._connection.needs_rollback)
 
     def savepoint(self) -> Callable[[], bool]:
-        calls: list[None] = []
-
-        def committed() -> None:
-            calls.append(None)
-
-        self._connection.on_commit(committed)  # a `TestCase` keeps it, and never calls it
-        return lambda: bool(calls) or any(each is committed for _, each, *_ in self._connection.run_on_commit)
+        """An atomic block on another database counts as a savepoint."""
+        others = (each for each in connections.all(initialized_only=True) if each.in_atomic_block)
+        markers = [_Marker(each) for each in {self._connection, *others}]
+        return lambda: all(marker.is_kept() for marker in markers)
 
     def close(self) -> None:
+        if self._thread is not threading.current_thread():  # the atomic block has ended this thread's connection instead
+            self._connection.close()
         self._connection.dec_thread_sharing()
+
+
+class _Marker:
+    """An `on_commit` callback that shows what became of the open atomic blocks. A `TestCase` keeps it, and never calls it."""
+
+    def __init__(self, connection: Any) -> None:
+        self.is_called = False
+        self._connection = connection
+        connection.on_commit(self)
+
+    def __call__(self) -> None:
+        self.is_called = True
+
+    def is_kept(self) -> bool:
+        return self.is_called or any(each is self for _, each, *_ in self._connection.run_on_commit)

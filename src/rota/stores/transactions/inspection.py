@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import closing
 from typing import Any
 
 from rota.errors import ResourceError
@@ -12,14 +13,15 @@ from rota.stores.transactions.adapter import Activity
 
 _HAS_WRITTEN = "select 1 where pg_current_xact_id_if_assigned() is not null"
 _IN_FAILED_TRANSACTION = "25P02"
+_RESTARTING = ("sqlite", "mysql", "mariadb")
 
 
 class Aborted(ResourceError):
     """A statement has failed, after which a commit only rolls the transaction back."""
 
     why = (
-        "a statement has failed in it and the error was caught: put that statement in a savepoint, such as "
-        "`with session.begin_nested():`, or let the error propagate"
+        "it can only roll back, as after a failed statement whose error was caught: put that statement in a savepoint, such "
+        "as `with session.begin_nested():` or Django's `with atomic():`, or let the error propagate"
     )
 
 
@@ -64,6 +66,31 @@ async def _inspect(value: object, query: str, blocking: bool) -> Activity | None
     return Activity.WRITTEN if has_written or activity is Activity.WRITTEN else Activity.NONE
 
 
+async def set_marker(adapter: Any) -> bool:
+    """Set a savepoint if this database rolls a whole transaction back by itself, and then goes on with a new one."""
+    if adapter.system not in _RESTARTING:
+        return False
+    await _execute(adapter, "savepoint rota_work")
+    return True
+
+
+async def release_marker(adapter: Any) -> bool:
+    """Return whether the transaction is still the one of `set_marker`."""
+    if getattr(adapter.native, "in_nested_transaction", bool)():  # SQLAlchemy would miss its own savepoint
+        return True
+    try:
+        await _execute(adapter, "release savepoint rota_work")
+    except Exception:  # noqa: BLE001  # each driver has its own; after any other, the transaction is in doubt too
+        return False
+    return True
+
+
+async def _execute(adapter: Any, statement: str) -> None:
+    _has_row(adapter.native, statement) if isinstance(adapter, ConnectionAdapter) else await _ahas_row(
+        adapter.native, statement
+    )
+
+
 def is_on_sqlite(connection: object) -> bool:
     return adapter_for(connection).system == "sqlite"
 
@@ -82,10 +109,10 @@ def _has_row(connection: Any, query: str) -> bool:
     if session_of(connection) is not None:
         connection = connection.connection()
     if hasattr(connection, "exec_driver_sql"):
-        return connection.exec_driver_sql(query).first() is not None
-    with connection.cursor() as cursor:
+        return bool((result := connection.exec_driver_sql(query)).returns_rows and result.first())
+    with closing(connection.cursor()) as cursor:
         cursor.execute(query)
-        return cursor.fetchone() is not None
+        return cursor.description is not None and cursor.fetchone() is not None
 
 
 async def _ahas_row(connection: Any, query: str) -> bool:

@@ -94,7 +94,7 @@ class SqlalchemyConnection:
             connection.exec_driver_sql(begin)
         elif not connection.in_transaction():
             connection.begin()
-        return _Watch(self.follow(in_test=False))
+        return _Watch(self.follow(in_test=False), connection)
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
@@ -137,7 +137,7 @@ class SqlalchemySession:
     def begin(self) -> Watch | None:
         _bound_system(self.native)
         watch = SqlalchemyConnection(self.native.connection()).begin()
-        return watch and _SessionWatch(watch.transaction, self.native)
+        return watch and _SessionWatch(watch, self.native)
 
 
 def scoped(session: scoped_session[Any]) -> SqlalchemySession:
@@ -205,16 +205,32 @@ def async_scoped(session: async_scoped_session[Any]) -> AsyncSqlalchemySession:
 
 
 class _Watch(Watch):
+    def __init__(self, transaction: Uncommitted | None, connection: Connection) -> None:
+        super().__init__(transaction)
+        self._ended_by_statement = False
+        self._connection = connection if connection.dialect.name == "postgresql" else None
+        if self._connection is not None:
+            event.listen(connection, "after_cursor_execute", self._executed)
+
     def has_ended(self) -> bool:
         """The driver has no transaction until the first statement."""
-        return self.transaction is not None and self.transaction.ended
+        return self._ended_by_statement or (self.transaction is not None and self.transaction.ended)
+
+    def close(self) -> None:
+        if self._connection is not None:
+            event.remove(self._connection, "after_cursor_execute", self._executed)
+            self._connection = None
+
+    def _executed(self, connection: Connection, *_: object) -> None:
+        self._ended_by_statement |= _reports_idle(connection.connection.driver_connection) is True
 
 
-class _SessionWatch(_Watch):
+class _SessionWatch(Watch):
     """Follows the session's own transaction, which in a test may be a savepoint of the connection's."""
 
-    def __init__(self, transaction: Uncommitted | None, session: Session) -> None:
-        super().__init__(transaction)
+    def __init__(self, of_connection: Watch, session: Session) -> None:
+        super().__init__(of_connection.transaction)
+        self._of_connection = of_connection
         self._session: Session | None = session
         self._root = session.get_transaction()
         self._committed: list[SessionTransaction | None] = []
@@ -223,7 +239,8 @@ class _SessionWatch(_Watch):
 
     def has_ended(self) -> bool:
         session = self._session
-        return session is None or session.get_transaction() is not self._root or self._has_committed() or super().has_ended()
+        is_over = session is None or session.get_transaction() is not self._root or self._has_committed()
+        return is_over or self._of_connection.has_ended()
 
     def has_failed(self) -> bool:
         return self._session is not None and not self._session.is_active
@@ -245,6 +262,7 @@ class _SessionWatch(_Watch):
         if (session := self._session) is not None:
             event.remove(session, "before_commit", self._committing)
             event.remove(session, "after_commit", self._note_commit)
+        self._of_connection.close()
         self._session, self._root, self._committed = None, None, []
 
     def _has_committed(self) -> bool:
@@ -270,6 +288,10 @@ class _Ending:
             if transaction is not None and transaction.calls and transaction.is_open() and _has_failed(self.connection):
                 transaction.report_failed()
             self._drop(is_commit=True)
+            original(self).commit()
+            if transaction is not None:
+                transaction.is_committed = True
+            return
         original(self).commit()
         if (transaction := open_transactions.get(self.connection)) is not None:
             outer = _observed_savepoint(self.connection)
@@ -354,8 +376,8 @@ def _bound_system(session: Session) -> str:
         return session.get_bind().dialect.name
     except UnboundExecutionError:
         raise ConfigError(
-            "this SQLAlchemy session has no default bind, only one per mapped class: pass the connection to the store's "
-            "database, session.connection(bind_arguments=…)"
+            "this SQLAlchemy session has no default bind, only one per mapped class: give it a `bind`, or use its connection "
+            "to the store's database, session.connection(bind_arguments=…)"
         ) from None
 
 

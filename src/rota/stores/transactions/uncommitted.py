@@ -108,6 +108,8 @@ class Uncommitted:
         self.ended = False
         self.is_discarded = False
         """Whether it is known to have ended with a rollback or a close."""
+        self.is_committed = False
+        """Whether it is known that the database has confirmed its commit."""
         self.is_joined_by_test = False
         """Whether a test knows it, and releases it at its end."""
         self._is_open = is_open

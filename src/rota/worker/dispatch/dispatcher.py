@@ -14,6 +14,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
+from rota._utils.lock_waits import while_waiting
 from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
@@ -174,10 +175,11 @@ class Dispatcher:
         Returns `None` once the worker has stopped and every job has ended or been released.
         """
         try:
-            while not self._done() and self._try_step():
-                if (own := self._fetcher.own_attempt) is not None:
-                    self._fetcher.own_attempt = None
-                    return own
+            with while_waiting(self.timeouts.end_overdue):  # an overdue job may be the one that has the lock
+                while not self._done() and self._try_step():
+                    if (own := self._fetcher.own_attempt) is not None:
+                        self._fetcher.own_attempt = None
+                        return own
         except BaseException:
             self.close()
             raise
