@@ -72,8 +72,8 @@ class Project:
                 print(log.read_text())
         assert status == 0
 
-    def _run(self, args: list[Any], status: int) -> str:
-        done = warm.run([sys.executable, *args], capture_output=True, text=True, env=self._env(), cwd=self.folder)
+    def _run(self, args: list[Any], status: int, **env: str) -> str:
+        done = warm.run([sys.executable, *args], capture_output=True, text=True, env=self._env() | env, cwd=self.folder)
         assert done.returncode == status, done.stderr[-1000:]
         return done.stdout + done.stderr
 

@@ -25,6 +25,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]
     own += ["stored_schedules", "signals_follow_the_transaction", "posts_to_a_key"]
+    own += ["changes_follow_the_transaction", "the_transaction_reads_its_changes", "habits_from_celery"]
     own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit"]
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
@@ -48,8 +49,41 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
         "stored_schedules",
         "signals_follow_the_transaction",
         "posts_to_a_key",
+        "changes_follow_the_transaction",
     )
     assert "Rota's tables" not in output
+
+
+def test_the_settings_give_options_to_any_task(tmp_path: Path) -> None:
+    entry = {"queue_name": "slow", "priority": 7, "name": "old.echo"}
+    options = {"defaults": {"max_attempts": 2}, "tasks": {"shop.tasks.echo": entry}}
+    Project(tmp_path, sqlite(tmp_path), options).scenario("options_from_the_settings")
+
+
+@pytest.mark.slow
+def test_every_process_has_the_whole_app(tmp_path: Path) -> None:
+    site = Path(shutil.copytree(SITE, tmp_path / "site"))
+    with (site / "shop" / "tasks.py").open("a") as tasks:
+        tasks.write("\napp.on_enqueue(lambda call: print('hooked', call.task))\n")
+    project = Project(tmp_path, sqlite(tmp_path), site=site)
+    project.scenario("migrate")
+    code = "from shop.unlisted import hidden; hidden.enqueue()"
+    assert "hooked shop.unlisted.hidden" in project.manage("shell", "-c", code)
+    assert "shop.tasks.echo" in project._run(["-m", "rota", "tasks", "--app", "rota.django:app"], 0, PYTHONPATH=str(site))
+
+
+@pytest.mark.slow
+def test_waiting_jobs_survive_reordered_parameters(tmp_path: Path) -> None:
+    site = Path(shutil.copytree(SITE, tmp_path / "site"))
+    tasks = site / "shop" / "tasks.py"
+    tasks.write_text(tasks.read_text() + "\n@task\ndef refund(order, cents): print(f'{cents=}')\n")
+    project = Project(tmp_path, sqlite(tmp_path), site=site)
+    project.scenario("migrate")
+    project.manage("shell", "-c", "from shop.tasks import refund; refund.enqueue(42, 1999)")
+    tasks.write_text(tasks.read_text().replace("(order, cents)", "(cents, order_id)"))
+    assert "is unclear" in project.manage("rota", "jobs", "rehearse", status=1)
+    tasks.write_text(tasks.read_text().replace("(cents, order_id)", "(cents, order)"))
+    assert "cents=1999" in project.manage("rota", "worker", "--burst")
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from django_backend.core_project import database_of
 from django_backend.user_project import backend, python, sqlite
 from support.postgres_servers import PostgresServer
 
-GUIDE = Path(__file__).parents[2] / "docs/integrations/django.md"
+GUIDE = Path(__file__).parents[2] / "docs/integrations/django-reference.md"
 SET_UP = """
 import django
 django.setup()

@@ -89,6 +89,11 @@ def test_no_job_is_left_for_the_next_test(project: Project, options: list[str]) 
     assert "Ran 9 tests" in project.run(*TEST, "bakery.leak_cases", *options)
 
 
+@_kinds("sqlite-memory")
+def test_the_manuals_recipes_run_with_both_kinds_of_task(project: Project) -> None:
+    assert "Ran 24 tests" in project.run(*TEST, "bakery.recipe_cases")
+
+
 @_kinds("postgres")
 @pytest.mark.slow
 def test_every_way_to_run_jobs_in_a_test_case(project: Project) -> None:

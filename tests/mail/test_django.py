@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -10,6 +11,7 @@ import pytest
 from django.core import mail
 from django.db import transaction
 from django.test.utils import override_settings
+from django.utils.log import AdminEmailHandler
 
 from mail.sinks import Odd, odd
 from rota import ConfigError, Rota
@@ -145,3 +147,31 @@ def test_settings_that_name_no_mailer_are_reported(server: Odd) -> None:
     for path, words in ((None, "name no mailer"), (f"{__name__}.sent", "not Mailer")):
         with settings(path), pytest.raises(ConfigError, match=words):
             mail.send_mail("Welcome", "Hello", None, ["ada@example.org"])
+
+
+def test_a_message_may_be_empty(server: Odd) -> None:
+    assert mail.send_mail("The subject says it all", "", None, ["ada@example.org"]) == 1
+    assert sent(server) == ["ada@example.org"]
+
+
+def test_options_of_anymail_are_named(server: Odd, caplog: pytest.LogCaptureFixture) -> None:
+    message = mail.EmailMessage("Welcome", "", None, ["ada@example.org"])
+    message.template_id, message.merge_data = "welcome", {"ada@example.org": {"name": "Ada"}}
+    with pytest.raises(MessageRefused, match="template_id and no body"):
+        message.send()
+    message.body = "Good to have you."
+    assert (message.send(), "without its template_id, merge_data" in caplog.text) == (1, True)
+
+
+def test_error_mails_about_refused_mails_end(server: Odd) -> None:
+    server.script["content"] = "554 rejected as spam"
+    logging.getLogger().addHandler(handler := AdminEmailHandler())
+    try:
+        admin = "admin@example.org" if django.VERSION >= (6, 0) else ("", "admin@example.org")
+        with override_settings(ADMINS=[admin]):
+            mail.send_mail("Welcome", "Good to have you.", None, ["ada@example.org"])
+            for _ in range(5):
+                mailer._app.run_one()
+    finally:
+        logging.getLogger().removeHandler(handler)
+    assert [str(job.status) for job in mailer._app.jobs()] == ["failed"] * 2

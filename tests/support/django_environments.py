@@ -40,6 +40,7 @@ ENVIRONMENTS = {
     "django-6.1": ("django~=6.1.0", "django-tasks", "psycopg-pool", *TEST_TOOLS),
     # Without the backport, which Django 6 does not need.
     "django-6.0": ("django~=6.0.0", "psycopg-pool", *TEST_TOOLS),
+    "django-stubs": ("django~=6.1.0", "django-stubs", "mypy"),
     "wagtail-6.1": ("django~=6.1.0", "wagtail~=8.1"),
 }
 """What each environment has besides Rota's dependencies and extras."""

@@ -24,6 +24,7 @@ class Parameters:
         self._task = task
         kinds = {name: each.kind for name, each in signature.parameters.items()}
         self.positional = [name for name, kind in kinds.items() if kind <= Parameter.POSITIONAL_OR_KEYWORD]
+        self._is_variadic = Parameter.VAR_POSITIONAL in kinds.values()
         self.keywords = {
             name for name, kind in kinds.items() if kind in (Parameter.POSITIONAL_OR_KEYWORD, Parameter.KEYWORD_ONLY)
         }
@@ -40,6 +41,8 @@ class Parameters:
         checksum, names = PARAMETERS.read(context) or (None, [])
         if names == self.positional[: len(names)] or checksum != _checksum(payload):
             return args, kwargs
+        while self._is_variadic and len(names) > len(self.positional) and names[-1] not in {*self.positional, *self.keywords}:
+            names = names[:-1]
         values = {self._successor(at, names): args[at] for at in range(len(names))}
         if twice := values.keys() & kwargs.keys():
             raise self._unclear(names, min(twice))

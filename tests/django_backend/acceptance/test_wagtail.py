@@ -54,7 +54,10 @@ def test_search_finds_published_pages_once_the_worker_has_run(tmp_path: Path) ->
     site.run("wagtail", "start", "harbour", ".")
     site.append("harbour/settings/base.py", SETTINGS)
     site.append("pages.py", PAGES)
+    site.append("harbour/urls.py", 'urlpatterns.insert(0, path("rota/", include("rota.django.urls")))\n')
     site.manage("migrate")
+    visit = "from django.test import Client; print(Client().get('/rota/', follow=True).status_code)"
+    assert site.shell(visit) == "200"  # a login page
 
     before = site.jobs(*UNFINISHED)
     assert int(site.shell("import pages; print(pages.publish_and_roll_back())")) > 0

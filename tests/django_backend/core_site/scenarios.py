@@ -27,7 +27,8 @@ from django.utils import timezone
 from shop import api, tasks
 from shop.models import Order
 
-from rota import Every, Limit, Rota, StoreError, Transition, current_job
+import rota.django
+from rota import ConfigError, Every, Limit, Rota, StoreError, Transition, admin, current_job
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
 
@@ -538,6 +539,52 @@ def signals_follow_the_transaction():
     late.retry()
     app.drain()
     assert late.result() == "late"
+
+
+def changes_follow_the_transaction():
+    result = tasks.echo.enqueue()
+    job = app.get(result.id)
+    for change in (job.cancel, job.delete, lambda: job.edit(priority=5)):
+        with suppress(ZeroDivisionError), transaction.atomic():
+            change()
+            raise ZeroDivisionError
+        assert (job.refresh().status, job.priority) == ("queued", 0)
+    with transaction.atomic():
+        own = app.get(tasks.echo.enqueue().id)
+        debounced = tasks.echo.using(key="k", replace=True, run_after=timedelta(hours=1))
+        assert [own.cancel(), app.get(debounced.enqueue().id).cancel(), job.cancel()] == ["cancelled"] * 3
+        assert "after the commit" in raises(ConfigError, job.wait, 5)
+    assert [each.status for each in app.jobs()] == ["cancelled"] * 3
+    with transaction.atomic():
+        job.retry()
+    assert drained(result).status == "SUCCESSFUL"
+
+
+def the_transaction_reads_its_changes():
+    result = tasks.echo.enqueue()
+    with suppress(ZeroDivisionError), transaction.atomic():
+        assert app.change_all(Transition.CANCEL, admin.jobs.where("queued"))
+        result.refresh()
+        assert result.status == "FAILED"
+        raise ZeroDivisionError
+    assert drained(result).status == "SUCCESSFUL"
+
+
+def habits_from_celery():
+    assert "use task.enqueue" in raises(AttributeError, getattr, tasks.echo, "delay")
+    assert "run_after=" in raises(TypeError, tasks.echo.using, countdown=5)
+    assert "run_after=" in raises(TypeError, tasks.type_of.enqueue, 1, countdown=5)
+    assert "max_attempts" in raises(TypeError, rota.django.task(retries=3), tasks.echo.func)
+    assert "a model's pk" in raises(TypeError, tasks.echo.enqueue, Order(item="lamp"))
+
+
+def options_from_the_settings():
+    moved, plain = app.get(tasks.echo.enqueue().id), tasks.plain.enqueue(uuid4()).refresh()
+    assert (moved.task, moved.queue, moved.priority, moved.max_attempts, plain.max_attempts) == ("old.echo", "slow", 7, 2, 2)
+    assert (
+        tasks.echo.using(queue_name="mail").get_result(tasks.echo.using(queue_name="mail").enqueue().id).task.queue_name
+        == "mail"
+    )
 
 
 def migrate():

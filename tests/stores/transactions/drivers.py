@@ -303,7 +303,7 @@ def django_database(url: str) -> dict[str, Any]:
 def django_alias(url: str, alias: str = "shop") -> Iterator[Any]:
     """Django's connection to a database that its settings call `alias`."""
     if not django.conf.settings.configured:
-        django.conf.settings.configure(DATABASES={}, USE_TZ=True)
+        django.conf.settings.configure(DATABASES={}, USE_TZ=True, SECRET_KEY="for tests")
         django.setup()
     connections.databases[alias] = connections.configure_settings({"default": {}, alias: django_database(url)})[alias]
     try:

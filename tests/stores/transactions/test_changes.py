@@ -1,0 +1,45 @@
+"""In `app.within`, a change to a job commits or rolls back with the caller's transaction."""
+
+from __future__ import annotations
+
+from contextlib import AsyncExitStack, suppress
+from inspect import isawaitable
+from typing import Any
+
+import pytest
+
+from stores.transactions.conftest import Shop
+from stores.transactions.drivers import POSTGRES, SQLITE, Undone, driven
+
+
+@pytest.mark.slow(unless="^sqlite3$|^psycopg$|^asyncpg$")
+def test_changes_follow_the_transaction(shop: Shop, driver: tuple[str, str]) -> None:
+    opener, blocking = (SQLITE if driver[0] == "sqlite" else POSTGRES)[driver[1]]
+    cancelled, edited, deleted, retried = jobs = [shop.send_receipt.enqueue(number) for number in range(4)]
+    retried.cancel()
+
+    async def call(job: Any, method: str, **options: Any) -> Any:
+        result = getattr(job, method if blocking else f"a{method}")(**options)
+        return await result if isawaitable(result) else result
+
+    async def change(*, commit: bool) -> None:
+        with suppress(Undone):
+            async with opener(shop.url) as own, own.transaction(), AsyncExitStack() as stack:
+                scope = shop.app.within(own.connection)
+                stack.enter_context(scope) if blocking else await stack.enter_async_context(scope)
+                await call(cancelled, "cancel")
+                await call(edited, "edit", priority=5)
+                await call(deleted, "delete")
+                await call(retried, "retry")
+                assert await call(await own.enqueue(shop.send_receipt, 9), "cancel") == "cancelled"
+                if not commit:
+                    raise Undone
+
+    def found() -> list[tuple[str, int]]:
+        return [(str(job.status), job.priority) for job in sorted(shop.app.jobs(), key=lambda job: job.id)]
+
+    before = found()
+    driven(change(commit=False), blocking)
+    assert (found(), len(before)) == (before, len(jobs))
+    driven(change(commit=True), blocking)
+    assert found() == [("cancelled", 1), ("queued", 5), ("queued", 1), ("cancelled", 1)]
