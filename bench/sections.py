@@ -286,7 +286,7 @@ SECTIONS = (
     ),
     Section(
         "Transactions",
-        "One worker's throughput with sync jobs that each insert one row into the store's database, over psycopg or `sqlite3`.\n"
+        "One worker's throughput with sync jobs that each insert a row into the store's database, over psycopg or `sqlite3`.\n"
         "A job that commits by itself runs again after a crash. With `@app.transaction`, its success is in the same commit.",
         "transactions",
         rota_only=(

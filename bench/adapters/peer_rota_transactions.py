@@ -1,4 +1,4 @@
-"""A job that inserts one row into the store's database. It commits by itself, or with `BENCH_DECLARED` in `@app.transaction`."""
+"""A job that inserts one row into the store's database: by itself, or with `BENCH_DECLARED` in `@app.transaction`."""
 
 from __future__ import annotations
 
