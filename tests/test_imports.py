@@ -32,19 +32,20 @@ def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
     unused = ("admin", "cli", "dashboard", "execution", "worker", "stores.postgres", "stores.redis")
     assert [package for package in unused if f"rota.{package}" in enqueued] == []
     assert {"rota.stores.sql", "rota.stores.sqlite", "cronsim", "hashlib", "socket", "zoneinfo"} & declared == set()
-    assert sum(module.startswith("rota.") for module in declared) <= 165, "import the new modules with LazyModule"
+    packages = {module.rpartition(".")[0] for module in declared}
+    assert sum(module.startswith("rota.") for module in declared - packages) <= 155, "import the new modules with LazyModule"
 
 
 def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them() -> None:
     loaded = _imported_by("import rota, rota.worker; rota.worker.Worker(rota.Rota('memory://'))")
-    assert {"rota.admin", "rota.app.step_scope", "rota.execution.eager", "cronsim"} <= loaded
+    assert {"rota.admin", "rota.app.steps", "rota.execution.eager.jobs", "cronsim"} <= loaded
 
 
 @pytest.mark.slow
 def test_lazy_modules_resolve_in_annotations_and_as_attributes() -> None:
     hints = "import rota, typing; assert typing.get_type_hints(rota.Rota.stats)['return'].__name__ == 'Stats'"
     assert "rota.admin" in _imported_by(hints)
-    assert "rota.admin" in _imported_by("import rota; rota.rules.health.Trouble, rota.admin.where")
+    assert "rota.admin" in _imported_by("import rota; rota.admin.health.problems.kinds.Trouble, rota.admin.where")
 
 
 @pytest.mark.slow
@@ -54,7 +55,7 @@ def test_no_modules_import_each_other() -> None:
     files = {".".join(each.relative_to(source).with_suffix("").parts): each for each in source.glob("rota/**/*.py")}
     files = {module.removesuffix(".__init__"): file for module, file in files.items()}
     graph = {module: set(_imports_in(file, files)) - {module} for module, file in files.items()}
-    assert "rota.tasks.mapping" in graph["rota.tasks.task"]
+    assert "rota.tasks.map.run" in graph["rota.tasks.task"]
     TopologicalSorter(graph).prepare()
 
 

@@ -31,7 +31,12 @@ LIBRARIES = (
     "sqlmodel",
 )
 """What these tests import besides Rota's extras."""
-NEAR_THE_INTERPRETER = ("declaration", "decorators", "replay_order", "step_replays")
+NEAR_THE_INTERPRETER = (
+    "declaration/test_declaration",
+    "declaration/test_decorators",
+    "steps/test_replay_order",
+    "steps/test_step_replays",
+)
 """The tests of tasks that depend on how Python treats annotations and orders coroutines."""
 
 
@@ -41,7 +46,7 @@ def test_tasks_and_the_codec_work(tmp_path: Path) -> None:
     subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)
     install = (*UV, "pip", "install", "--python", python, "--editable", f"{ROOT}[postgres,redis,django,metrics,http]")
     subprocess.run([*install, *TEST_TOOLS, *LIBRARIES], check=True)
-    tasks = [f"tests/tasks/test_{name}.py" for name in NEAR_THE_INTERPRETER]
+    tasks = [f"tests/tasks/{name}.py" for name in NEAR_THE_INTERPRETER]
     selection = ("tests/codec", *tasks, "-m", "not slow", "-k", "not postgres and not redis")
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [python, "-m", "pytest", "-q", "--assert=plain", "-p", "no:cacheprovider", "-p", "no:django", *selection]

@@ -91,7 +91,7 @@ def enqueue_silently(n: int) -> None:
     name = "insert_one"
     texts[name], found = re.subn(r"^returning \(.*pg_notify.*", "returning null", texts[name], flags=re.MULTILINE | re.DOTALL)
     if found != 1:
-        raise SystemExit(f"{name} does not notify as this expects: see rota/stores/postgres/queries.sql")
+        raise SystemExit(f"{name} does not notify as this expects: see rota/stores/postgres/queries/jobs.sql")
     queries.load = lambda dialect: texts
     script.one_by_one(noop.enqueue, n)
 

@@ -44,22 +44,22 @@ from rota.errors import (
 )
 from rota.model import Progress, State, Transition, Waiting
 from rota.model.control import Abandon, Retry, Snooze
-from rota.rules.cron import Cron
-from rota.rules.intervals import Every
-from rota.rules.job_logs import LogLine
 from rota.rules.limits import Limit
-from rota.tasks.batch_task import BatchTask
+from rota.rules.logs import LogLine
+from rota.rules.schedules.cron import Cron
+from rota.rules.schedules.intervals import Every
+from rota.tasks.batches import BatchTask
 from rota.tasks.current_job import CurrentJob, current_job
+from rota.tasks.dependencies.outputs import outputs
+from rota.tasks.dependencies.parents import Parent
 from rota.tasks.events import Event, EventKind
-from rota.tasks.hooks import EnqueueCall, FailedAttempt
+from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt
 from rota.tasks.job import Job
-from rota.tasks.map_results import AsyncMapResults, MapResults
+from rota.tasks.map.results import AsyncMapResults, MapResults
 from rota.tasks.named_task import NamedTask
-from rota.tasks.outputs import outputs
-from rota.tasks.parents import Parent
-from rota.tasks.resources import Resource, Transaction
-from rota.tasks.saved_steps import Step
-from rota.tasks.steps import BoundSteps
+from rota.tasks.resources.resource import Resource, Transaction
+from rota.tasks.steps.methods import BoundSteps
+from rota.tasks.steps.saved import Step
 from rota.tasks.streams import StreamItem
 from rota.tasks.task import BoundTask, Task, TaskDefaults
 

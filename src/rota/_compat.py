@@ -36,20 +36,23 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.demo.tasks": ("rota.cli.demo.tasks",),
     "rota.events": ("rota.tasks.events",),
     "rota.handle": ("rota.tasks.job",),
-    "rota.hooks": ("rota.tasks.hooks",),
+    "rota.hooks": ("rota.tasks.hooks.registry",),
     "rota.ids": ("rota._utils.ids",),
     "rota.isolation": ("rota.execution.isolation.child",),
     "rota.lifespan": ("rota.worker.embedded.asgi",),
     "rota.mail.letter": ("rota.mail.message.letter", "rota.mail.delivery"),
     "rota.moving": ("rota.admin.transfer",),
     "rota.moving.move": ("rota.admin.transfer.transfer",),
-    "rota.operate": ("rota.admin.health", "rota.admin.jobs"),
+    "rota.operate": ("rota.admin.health.check", "rota.admin.stats", "rota.admin.jobs"),
     "rota.options": ("rota.rules.options",),
     "rota.queues": ("rota.admin.queues",),
-    "rota.rules.instances": ("rota.rules.limit_partitions",),
-    "rota.rules.policies": ("rota.rules.retry_policies",),
-    "rota.rules.rooms": ("rota.rules.limit_status",),
-    "rota.rules.sizes": ("rota.rules.limit_sizes",),
+    "rota.rules.admission": ("rota.rules.limits.admission",),
+    "rota.rules.health": ("rota.admin.health.problems.kinds",),
+    "rota.rules.limit_status": ("rota.rules.limits.status",),
+    "rota.rules.instances": ("rota.rules.limits.partitions",),
+    "rota.rules.policies": ("rota.rules.retry.policies",),
+    "rota.rules.rooms": ("rota.rules.limits.status",),
+    "rota.rules.sizes": ("rota.rules.limits.sizes",),
     "rota.schedules": ("rota.admin.schedules",),
     "rota.signals": ("rota.model.control",),
     **{
@@ -64,7 +67,7 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
 }
 """Each old module, with the modules that hold its contents now."""
 
-LAZY_MODULES = frozenset({"rota.admin", "rota.rules.explain", "rota.rules.health"})
+LAZY_MODULES = frozenset({"rota.admin", "rota.rules.explain"})
 """Public modules that `import rota` does not load, but that programs may use without importing them."""
 
 RENAMED: dict[str, dict[str, str]] = {
@@ -123,6 +126,7 @@ RENAMED: dict[str, dict[str, str]] = {
         "given_after": "explicit_options",
     },
     "rota.queues": {"listed": "build_queues", "in_force": "active_pauses"},
+    "rota.rules.health": {"Trouble": "ProblemKind"},
     "rota.rules.instances": {"by_name": "bind_arguments", "Instance": "Partition", "instances_of": "partitions_of"},
     "rota.rules.policies": {"Asked": "FunctionPolicy", "Wait": "WaitFunction"},
     "rota.rules.rooms": {"Room": "LimitStatus"},
@@ -146,7 +150,7 @@ RENAMED: dict[str, dict[str, str]] = {
 """The old names of each module, with their current names.
 
 Old names that a package lists in `__all__` (`rota.Move`, `rota.Kind`, `rota.mail.Letter`, `rota.stores.Line`) are assigned
-in that package, so that type checkers see them. `rota.rules.health`, which is imported on first use, assigns `Trouble` itself.
+in that package, so that type checkers see them.
 """
 
 ROLES: dict[str, dict[str, tuple[str, ...]]] = {

@@ -27,7 +27,7 @@ from rota.model.control import Snooze, Suspend
 from rota.rules.options import check_flag
 from rota.rules.outcomes import Raised
 from rota.tasks.current_job import CurrentJob, attempt_of
-from rota.tasks.hooks import EnqueueCall, FailedAttempt, When
+from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt, When
 
 try:
     from opentelemetry import baggage as otel_baggage

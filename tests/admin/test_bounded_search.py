@@ -9,14 +9,15 @@ from typing import Any, cast
 
 import pytest
 
-from rota import ConfigError, Rota
+from rota import ConfigError, Rota, admin
 from rota._utils.clock import SECOND
-from rota.admin import Search, change_matching, count_jobs, failure_groups, health, limit_jobs, search_jobs, unfinished_counts
+from rota.admin import Search, change_matching, count_jobs, failure_groups, limit_jobs, search_jobs, unfinished_counts
 from rota.admin import failures as failures_module
 from rota.admin import search as search_module
+from rota.admin.health import check as health
+from rota.admin.health.wait_limits import WaitLimits
 from rota.errors import NotSupported
 from rota.model import FINAL, Edit, Failed, Failure, JobRow, NewJob, State, Transition
-from rota.rules.wait_limits import WaitLimits
 from rota.stores import Store, open_store
 from rota.stores.base import Feature
 from rota.testing.contract.helpers import NOW, claim, finish, ids, join, new, put, queued, row, running, state
@@ -165,14 +166,17 @@ def test_failure_groups_report_that_they_are_incomplete(store: Store, monkeypatc
 def test_stats_and_overdue_counts(store: Store) -> None:
     fail(store, "OSError")
     queued(store, delay=SECOND)
-    assert {state: jobs for state, jobs in health.stats(store, NOW).states.items() if jobs} == {"failed": 1, "scheduled": 1}
+    assert {state: jobs for state, jobs in admin.stats.stats(store, NOW).states.items() if jobs} == {
+        "failed": 1,
+        "scheduled": 1,
+    }
     assert [[count.overdue for count in unfinished_counts(store, now)] for now in (NOW, NOW + SECOND)] == [[0], [1]]
 
 
 def test_check_and_stats_do_not_count_all_jobs(memory: Rota) -> None:
     memory.send("unserved")
     assert health.check(cast("Store", Without(memory.store, {"counts", "find", "latest"})), WaitLimits(), None)[0].jobs == 1
-    assert health.stats(cast("Store", Without(memory.store, {"counts"})), None).states[State.QUEUED] == 1
+    assert admin.stats.stats(cast("Store", Without(memory.store, {"counts"})), None).states[State.QUEUED] == 1
 
 
 def test_the_jobs_of_a_limit_are_refused_by_name_without_the_role(memory: Rota) -> None:

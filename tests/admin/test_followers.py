@@ -6,8 +6,8 @@ import pytest
 
 from rota import MoveRefused, NotSupported, Rota, outputs
 from rota.admin import Search, bulk, change_matching, count_jobs, jobs, where
-from rota.admin import followers as admin_followers
-from rota.admin.followers import retry_with_followers
+from rota.admin.dependencies import followers as admin_followers
+from rota.admin.dependencies.followers import retry_with_followers
 from rota.model import Transition
 from stores.test_features import Without
 from support.app_helpers import states

@@ -11,7 +11,7 @@ from rota import Abandon, ConfigError, NotSupported, Rota, Snooze
 from rota._utils.clock import SECOND
 from rota.admin import Depth
 from rota.model import HistoryRange, HistoryRow
-from rota.rules.history import HOUR, INDEX, MINUTE, PENDING, series_name
+from rota.rules.history.rollup import HOUR, INDEX, MINUTE, PENDING, series_name
 from rota.stores.shared.history import history_of
 from rota.testing.contract.helpers import claim, join
 from support.apps import Clock

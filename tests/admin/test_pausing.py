@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from rota import ConfigError, Rota, State
-from rota.rules.health import ProblemKind
+from rota.admin.health.problems.kinds import ProblemKind
 from support.app_helpers import claimed
 from support.apps import Clock
 

@@ -9,7 +9,7 @@ import pytest
 
 from rota import Rota
 from rota.errors import ConfigError
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 from support.apps import app, memory
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]

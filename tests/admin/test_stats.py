@@ -9,8 +9,8 @@ import pytest
 from rota import ConfigError, Rota, State
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
+from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity
 from rota.model import WorkerRow
-from rota.rules.health import Problem, ProblemKind, Severity
 from support.app_helpers import claimed, joined
 from support.apps import Clock
 

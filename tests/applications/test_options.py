@@ -12,7 +12,7 @@ from applications.options import LIMITS, declared_options, job_options, limit_op
 from applications.plans import draw
 from applications.promises import START
 from rota import Cron, Every, Limit, Rota, Task, TaskDefaults
-from rota.tasks.batch_task import BatchOptions
+from rota.tasks.batches import BatchOptions
 
 SEEDS = range(200)
 OPTIONS = {

@@ -65,7 +65,7 @@ import rota.celery
 from celery import Celery, signals
 from rota import Rota
 from rota.celery import beat
-from rota.tasks.schedules import scheduled_job
+from rota.tasks.schedules.registry import scheduled_job
 
 url = os.environ["STORE"]
 app, jobs, sent = Celery("shop", broker=f"rota+{url}"), Rota(url), []

@@ -18,7 +18,7 @@ from rota.admin import celery_jobs
 from rota.admin.jobs import change
 from rota.model import State, Transition
 from rota.stores.fallback import extended
-from rota.tasks.redaction import CELERY_ENVELOPE
+from rota.tasks.redaction.values import CELERY_ENVELOPE
 from support.app_helpers import states
 
 

@@ -15,12 +15,12 @@ import requests
 from cli.conftest import Call
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.alerts.messages import compose
-from rota.alerts.state_file import StateFile
-from rota.alerts.targets import Target
-from rota.alerts.watcher import Watcher
-from rota.rules.alerts import Policy
-from rota.rules.health import Problem, ProblemKind
+from rota.admin.health.alerts.messages import compose
+from rota.admin.health.alerts.rules import Policy
+from rota.admin.health.alerts.state_file import StateFile
+from rota.admin.health.alerts.targets import Target
+from rota.admin.health.alerts.watcher import Watcher
+from rota.admin.health.problems.kinds import Problem, ProblemKind
 
 pytestmark = pytest.mark.filterwarnings("ignore:.imghdr. is deprecated")  # Apprise imports it
 

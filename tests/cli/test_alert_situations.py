@@ -13,13 +13,13 @@ import pytest
 from rota import Abandon, Cron, Limit, Retry, Rota, Snooze
 from rota._utils.clock import SECOND
 from rota.admin import where
-from rota.alerts.messages import Message, compose
-from rota.alerts.state_file import Saved, StateFile
-from rota.alerts.watcher import Watcher
-from rota.execution.history import HistoryRecorder
+from rota.admin.health.alerts.messages import Message, compose
+from rota.admin.health.alerts.rules import Policy
+from rota.admin.health.alerts.state_file import Saved, StateFile
+from rota.admin.health.alerts.watcher import Watcher
+from rota.execution.history.recorder import HistoryRecorder
 from rota.metrics import exposition
 from rota.model import TransferLock
-from rota.rules.alerts import Policy
 from rota.testing import Clock
 from support.app_helpers import claimed, joined
 
@@ -46,7 +46,7 @@ class Site:
         self.sent: list[tuple[str, int]] = []
         self.marked = 0
         self._stack, self._folder, self.monkeypatch = stack, folder, monkeypatch
-        monkeypatch.setattr("rota.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
+        monkeypatch.setattr("rota.admin.health.alerts.watcher.machine_now", lambda: self.minute * 60 * SECOND)
 
     def start(self, *, app: dict[str, Any] | None = None, **options: Any) -> Any:
         self.app = self._stack.enter_context(Rota("memory://", clock=self.clock, **(app or {})))
@@ -325,7 +325,7 @@ def workers_stop_while_many_fail(site: Site) -> None:
 
 
 def history_is_full(site: Site, *, recovers: bool = False) -> None:
-    site.monkeypatch.setattr("rota.rules.history.MAX_NAMES", 1)
+    site.monkeypatch.setattr("rota.rules.history.rollup.MAX_NAMES", 1)
     work, other = site.start(app=PRUNED), site.app.task(name="other")(lambda _: None)
     site.run(2, jobs(other, 1))
     site.mark()

@@ -22,12 +22,12 @@ from aiosmtpd.controller import Controller
 from cli.conftest import Call, command, environment
 from rota import Rota
 from rota._utils.clock import SECOND
-from rota.alerts.messages import Message, compose
-from rota.alerts.state_file import StateFile
-from rota.alerts.targets import DeliveryFailed, Ping, Target
-from rota.alerts.watcher import Watcher
-from rota.rules.alerts import AlertState, Policy, evaluate
-from rota.rules.health import Problem, ProblemKind
+from rota.admin.health.alerts.messages import Message, compose
+from rota.admin.health.alerts.rules import AlertState, Policy, evaluate
+from rota.admin.health.alerts.state_file import StateFile
+from rota.admin.health.alerts.targets import DeliveryFailed, Ping, Target
+from rota.admin.health.alerts.watcher import Watcher
+from rota.admin.health.problems.kinds import Problem, ProblemKind
 from support import warm
 from support.redis_servers import free_port
 from support.workers import eventually
@@ -358,7 +358,7 @@ def test_a_target_that_is_removed_no_longer_stops_the_ping(app: Rota, hook: Webh
 def test_a_target_that_was_down_gets_only_the_newest_messages(
     app: Rota, hook: Webhook, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("rota.rules.alerts.MAX_UNDELIVERED", 1)
+    monkeypatch.setattr("rota.admin.health.alerts.rules.MAX_UNDELIVERED", 1)
     hook.failing = {"/a"}
     watcher(app, lambda _: [OUTAGE], hook, tmp_path / "state", paths="a").run_round()
     hook.failing = set()

@@ -11,11 +11,12 @@ import pytest
 from click.testing import CliRunner, Result
 
 from rota import Rota
+from rota.admin.health.check import problems
+from rota.admin.health.problems.kinds import NAMES, ProblemKind
+from rota.admin.health.wait_limits import WaitLimits
 from rota.cli.group import rota
 from rota.errors import ConfigError
 from rota.model import StoreHealth, StoreWarning
-from rota.rules.health import NAMES, ProblemKind, problems
-from rota.rules.wait_limits import WaitLimits
 from support.redis_servers import serving
 
 FOUND = ["unserved-queue", "eviction", "no-persistence"]

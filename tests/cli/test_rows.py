@@ -13,7 +13,7 @@ from click.testing import CliRunner
 
 from rota.cli.backfill.options import read_options
 from rota.codec import Signature
-from rota.codec.cells import warn_once
+from rota.codec.cells.values import warn_once
 from rota.errors import ArgumentsError
 from rota.files import ReadOptions, read_rows
 

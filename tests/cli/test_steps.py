@@ -181,7 +181,7 @@ def test_a_signal_is_kept_for_the_retry_of_a_cancelled_job(orders: Orders, call:
 
 
 def test_a_long_plan_still_lists_every_gather_and_signal(orders: Orders, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.admin.retry_plan.MAX_STEPS", 1)
+    monkeypatch.setattr("rota.admin.steps.retry_plan.MAX_STEPS", 1)
     plan = call("jobs", "retry", orders.failed().id, "--from-step", "charge", "--dry-run")
     assert [line.strip() for line in plan.splitlines() if line.startswith("  ")] == [
         "charge: runs again",

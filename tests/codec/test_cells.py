@@ -13,7 +13,7 @@ import pytest
 from msgspec import Meta
 
 from rota.codec import Signature
-from rota.codec.cells import OMIT, Spelling, cell_reader
+from rota.codec.cells.values import OMIT, Spelling, cell_reader
 from rota.codec.registry import REGISTERED, register_type
 from rota.errors import ArgumentsError
 

@@ -21,7 +21,7 @@ from rota.codec.previews import Cut
 from rota.model import NewJob
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 pytestmark = pytest.mark.slow
 

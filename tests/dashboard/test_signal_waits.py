@@ -9,7 +9,7 @@ from click.testing import CliRunner
 
 from dashboard.shop import client_of, elements, follow, listed, post, submit, text
 from rota import Rota, current_job
-from rota.admin.signal_waits import read_waits, summarize
+from rota.admin.messages.signal_waits import read_waits, summarize
 from rota.cli.group import rota
 from rota.errors import ConfigError
 from support.app_helpers import states
@@ -53,7 +53,7 @@ def run(app, *args, status=0):
 
 @pytest.mark.parametrize("most", [10, 1], ids=["one read", "cut off"])
 def test_a_signal_lists_and_changes_exactly_its_jobs(office, clock, monkeypatch, most):
-    monkeypatch.setattr("rota.admin.signal_waits.MAX_WAITS", most)
+    monkeypatch.setattr("rota.admin.messages.signal_waits.MAX_WAITS", most)
     reply, first, answered, second = waiting(office, clock, "<b>reply", "approval", "approval", "approval")
     answered.signal("approval", 1)
     later = office.tasks["ask"].using(delay="9d").enqueue("approval")
@@ -87,7 +87,7 @@ def test_a_job_that_gets_its_signal_during_the_prompt_is_spared(office, clock, m
 
 
 def test_a_summary_has_few_names(office, clock, monkeypatch):
-    monkeypatch.setattr("rota.admin.signal_waits.MAX_NAMES", 1)
+    monkeypatch.setattr("rota.admin.messages.signal_waits.MAX_NAMES", 1)
     waiting(office, clock, "reply 1", "ok", "ok", "reply 2", "reply 3")
 
     def groups():
@@ -101,9 +101,9 @@ def test_a_summary_has_few_names(office, clock, monkeypatch):
 
 @pytest.mark.all_stores
 def test_waits_are_found_behind_many_scheduled_jobs(office, clock, monkeypatch):
-    monkeypatch.setattr("rota.stores.redis.workflows._MAX_EXAMINED", 2)
-    monkeypatch.setattr("rota.stores.redis.workflows.MAX_PER_SCRIPT", 2)
-    monkeypatch.setattr("rota.admin.signal_waits.MAX_WAITS", 2)
+    monkeypatch.setattr("rota.stores.redis.dependencies.links._MAX_EXAMINED", 2)
+    monkeypatch.setattr("rota.stores.redis.dependencies.links.MAX_PER_SCRIPT", 2)
+    monkeypatch.setattr("rota.admin.messages.signal_waits.MAX_WAITS", 2)
     timed = office.task(name="timed")(lambda: current_job().receive("late", object, timeout="9d")).enqueue()
     office.drain()
     clock.forward(1)

@@ -103,7 +103,7 @@ def test_users_with_either_of_the_documented_rights_can_work_in_redis(version: s
 def test_the_documented_commands_are_those_that_are_sent_to_redis() -> None:
     folder = Path(rota.__file__).parent / "stores" / "redis"
     scripts = "".join(path.read_text("utf-8") for path in folder.rglob("*.lua"))
-    code = "".join(path.read_text("utf-8") for path in folder.glob("*.py"))
+    code = "".join(path.read_text("utf-8") for path in folder.rglob("*.py"))
     sent = {
         *re.findall(r"(?:call|call_batched)\('?([A-Z]+)[',]", scripts),
         *re.findall(r"else b\"([A-Z]+)\"", code),

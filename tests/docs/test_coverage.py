@@ -13,9 +13,9 @@ import click
 import pytest
 
 from rota import BoundTask, Cron, EventKind, Rota, State, Transition
+from rota.admin.health.problems.kinds import ProblemKind
 from rota.cli.group import rota as command_line
 from rota.mail import Mailer, compose
-from rota.rules.health import ProblemKind
 from rota.stores.postgres import open_postgres
 from rota.stores.redis.store import open_redis
 from rota.stores.sqlite import open_sqlite

@@ -12,7 +12,7 @@ import pytest
 
 from execution import hooked, job_resource_tasks
 from rota import Abandon, Blueprint, ConfigError, LeaseLost, ResourceError, Rota, Snooze, current_job
-from rota.admin.waits import marks_of
+from rota.admin.steps.waits import marks_of
 from support.hook_helpers import bodies, work
 from support.patience import PATIENCE
 from support.workers import eventually

@@ -13,8 +13,8 @@ import pytest
 from fleet import SHORT_LEASE, Fleet, rescue
 
 from rota import Rota
+from rota.admin.health.problems.kinds import ProblemKind
 from rota.model import State
-from rota.rules.health import ProblemKind
 from support.capabilities import PID_NAMESPACE, may_unshare
 from support.execution_log import account, lines, starts
 from support.patience import PATIENCE

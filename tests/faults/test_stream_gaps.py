@@ -6,7 +6,7 @@ import pytest
 
 from rota import ResultError, Rota, current_job
 from rota.model import Link, State
-from rota.rules.steps import STREAM, stored_name
+from rota.rules.steps.names import STREAM, stored_name
 from rota.stores.fallback import extended
 from rota.tasks.current_job import attempt_of
 from support.postgres_servers import PostgresServer

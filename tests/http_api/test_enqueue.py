@@ -20,11 +20,11 @@ from rota import Rota
 from rota._utils.ids import new_id
 from rota.http import Api, Grant
 from rota.model import NewJob
-from rota.rules.pending_requests import PENDING
+from rota.rules.keys.pending_requests import PENDING
 from rota.stores import open_store
 from rota.stores.base import Feature
 from rota.stores.lazy import LazyStore
-from rota.tasks.redaction import CELERY_ENVELOPE
+from rota.tasks.redaction.values import CELERY_ENVELOPE
 from stores.test_custom_stores import REQUIRED, CustomStore
 from support.patience import PATIENCE
 

@@ -32,14 +32,14 @@ NEARBY_TESTS = {
     "worker": WORKER_TESTS,
 }
 DEFAULT_FILES = (
-    *("stores/*/*.sql", "stores/redis/scripts/**/*.lua", "rules/*.py"),
+    *("stores/**/[a-z]*.sql", "stores/redis/**/*.lua", "rules/**/*.py"),
     *("admin/**/*.py", "stores/**/*.py"),
     *(
         "execution/steps/*.py",
         "execution/attempt.py",
         "execution/perform.py",
         "execution/outcomes.py",
-        "worker/dispatch/*.py",
+        "worker/dispatch/**/*.py",
         "worker/slots.py",
     ),
 )

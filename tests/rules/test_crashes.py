@@ -1,7 +1,7 @@
 """Which of a job's attempts count as lost."""
 
 from rota.model import AttemptRow, Cause, Claimed
-from rota.rules.crashes import has_blame, losses_of, recorded_losses
+from rota.rules.retry.crashes import has_blame, losses_of, recorded_losses
 
 
 def test_neither_failed_attempts_nor_those_before_a_manual_retry_are_losses():

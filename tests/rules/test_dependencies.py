@@ -17,7 +17,7 @@ from rota.rules.dependencies import (
     uncounted,
     uses_signals,
 )
-from rota.rules.steps import REJECTED, SIGNAL, stored_name
+from rota.rules.steps.names import REJECTED, SIGNAL, stored_name
 
 SIGNALLED = Link("job", stored_name("go", SIGNAL), 1, outcome=State.SUCCEEDED)
 DONE = Link("job", "", 1, "done", strict=True, outcome=State.SUCCEEDED)

@@ -4,14 +4,14 @@ import pytest
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
+from rota.admin.counts import due_counts
+from rota.admin.health.problems.failures import Period, TaskHealth, Usual, failing_task
+from rota.admin.health.problems.hangs import has_moved, is_overlong
 from rota.model import Activity, Count, JobRow, LimitRow, State
-from rota.rules.forecasts import time_to_admit
-from rota.rules.hangs import has_moved, is_overlong
-from rota.rules.health import Period, due_counts
-from rota.rules.limit_sizes import read_size
-from rota.rules.limit_status import limit_status
-from rota.rules.outages import TaskHealth, Usual, failing_task
-from rota.rules.pauses import is_paused, pause_name
+from rota.rules.limits.forecasts import time_to_admit
+from rota.rules.limits.sizes import read_size
+from rota.rules.limits.status import limit_status
+from rota.rules.queues.pauses import is_paused, pause_name
 
 NOW = 1_900_000_000 * SECOND
 HOUR = 3_600 * SECOND

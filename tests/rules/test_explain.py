@@ -10,8 +10,8 @@ from rota._utils.clock import SECOND
 from rota.cli.output.humanize import job_timing
 from rota.model import JobRow, LimitRow, PauseRow, State, TransferLock, WorkerRow
 from rota.rules.explain import explain
-from rota.rules.limit_sizes import Concurrency, Rate, Size
-from rota.rules.limit_status import LimitStatus, limit_status
+from rota.rules.limits.sizes import Concurrency, Rate, Size
+from rota.rules.limits.status import LimitStatus, limit_status
 
 NOW = 1_900_000_000 * SECOND
 MINUTE = 60 * SECOND

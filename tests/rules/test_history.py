@@ -12,8 +12,8 @@ from msgspec.structs import astuple
 from rota._utils.clock import SECOND
 from rota.model import Activity, Depth, Histogram
 from rota.model.histogram import EDGES
-from rota.rules.history import HOUR, MAX_NAMES, MINUTE, OTHER, Batch, Index, all_series, expire, roll_up
-from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS
+from rota.rules.history.rollup import HOUR, MAX_NAMES, MINUTE, OTHER, Batch, Index, all_series, expire, roll_up
+from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS
 
 NOW = 500_000 * HOUR
 ONE = Activity(succeeded=1, last_success=NOW)

@@ -3,7 +3,7 @@
 import pytest
 
 from rota.model.logs import LogRow
-from rota.rules.job_logs import encode_entries, lines_of
+from rota.rules.logs import encode_entries, lines_of
 
 RUNS = {9: (1, 2, 3), 10: (1, 2, 6), 11: (1,)}
 

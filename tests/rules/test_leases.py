@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.model import WorkerRow
-from rota.rules import leases
+from rota.rules.workers import leases
 
 SILENT = WorkerRow("w", "w", "host", 1, None, [], 1, 60 * SECOND, "0", started_at=0, lease_until=60 * SECOND)
 """Its last heartbeat was at time zero."""

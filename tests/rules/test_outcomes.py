@@ -9,7 +9,7 @@ from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Out
 from rota.model.control import Abandon, Retry, Snooze
 from rota.rules.limits import Declared, Limit, limits_of
 from rota.rules.outcomes import Interrupted, Raised, Stopped, decide, is_retained, unknown_task_outcome
-from rota.rules.retry_policies import Fixed, FunctionPolicy, Never
+from rota.rules.retry.policies import Fixed, FunctionPolicy, Never
 
 NO = Failure("ValueError", "no")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from rota.rules.prefetch import (
+from rota.rules.workers.prefetch import (
     MAX_PREFETCH,
     MAX_PREFETCH_SIZE,
     MeanDuration,

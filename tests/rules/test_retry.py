@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 
 import rota.rules.outcomes
 import rota.rules.retry
-import rota.rules.retry_policies
+import rota.rules.retry.policies
 from rota._utils.clock import LONGEST, SECOND
 from rota.errors import ConfigError
 from rota.rules.retry import DEFAULT, BadWait, Polynomial, RetryPolicy
-from rota.rules.retry_policies import ByError, Exponential, Fixed, FunctionPolicy, Never, Waits, never, policy_of
+from rota.rules.retry.policies import ByError, Exponential, Fixed, FunctionPolicy, Never, Waits, never, policy_of
 
 ERROR = ValueError("no")
 
@@ -227,7 +227,7 @@ def test_a_policy_with_impossible_numbers_is_refused_when_it_is_declared(declare
 
 
 @pytest.mark.parametrize(
-    "module", [rota.rules.retry_policies, rota.rules.retry, rota.rules.outcomes], ids=lambda module: module.__name__
+    "module", [rota.rules.retry.policies, rota.rules.retry, rota.rules.outcomes], ids=lambda module: module.__name__
 )
 def test_the_examples_in_the_docstrings_hold(module: Any) -> None:
     assert doctest.testmod(module).failed == 0

@@ -12,8 +12,8 @@ from rota import ConfigError, Cron, Rota
 from rota._utils.clock import LONGEST, SECOND, to_duration
 from rota.model import State
 from rota.retries import Exponential
-from rota.rules.limit_sizes import read_rate, read_size
-from rota.rules.retry_policies import policy_of
+from rota.rules.limits.sizes import read_rate, read_size
+from rota.rules.retry.policies import policy_of
 from rota.rules.times import parse_time
 
 

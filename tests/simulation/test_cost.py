@@ -18,7 +18,7 @@ import pytest
 
 import rota
 from rota import Rota
-from rota.execution.history import HistoryRecorder
+from rota.execution.history.recorder import HistoryRecorder
 from rota.worker import Worker
 from rota.worker.dispatch.completer import Completer
 from simulation.kernel import Kernel

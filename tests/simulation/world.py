@@ -22,7 +22,7 @@ from rota.model import NEVER
 from rota.model.jobs import Envelope
 from rota.model.workflows import Message
 from rota.rules.messages import inbox_name, posted_name
-from rota.rules.steps import wait_name
+from rota.rules.steps.names import wait_name
 from rota.worker import Worker
 from simulation.kernel import Kernel
 from simulation.network import Link, Weather

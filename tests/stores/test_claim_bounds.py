@@ -13,7 +13,7 @@ from rota.model import Claimed, ClaimRequest, Completion, Handover, State, Succe
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import NOW, ids, new, put, state
-from rota.testing.contract.limit_helpers import MAIL, ONE, admit_all, job, join_worker
+from rota.testing.contract.limits.helpers import MAIL, ONE, admit_all, job, join_worker
 
 Claim = Callable[[ClaimRequest, Micros], list[Claimed]]
 QUEUES = pytest.mark.parametrize("queues", [tuple("a"), tuple("ab"), tuple("abcdef")], ids="".join)

@@ -5,9 +5,10 @@ import pytest
 from rota.testing.contract import StoreContract
 
 QUICK_ON_POSTGRES = (
-    *("batches", "channels", "claims", "envelopes", "fences", "guards", "inserts", "key_sizes", "leases", "lifetime"),
-    *("limit_claims", "limit_handover", "limit_permits", "logs", "messages", "outcomes", "plain_claims", "quotas"),
-    *("signals", "starts", "steps", "transactional", "turns", "unique_keys", "wakeups"),
+    *("batches", "channels", "claims", "fences", "guards", "inserts", "keys.unique", "leases", "lifetime", "logs"),
+    *("limits.claims", "limits.handover", "limits.key_sizes", "limits.permits", "limits.quotas", "limits.turns"),
+    *("messages.envelopes", "messages.inbox", "messages.signals", "outcomes", "plain_claims", "starts", "steps.saving"),
+    *("transactional", "wakeups"),
     "test_a_history_swap_that_expects_another_version_changes_nothing",
     "test_an_attempt_is_either_finished_or_lost",
     "test_claims_at_once_let_in_no_more_than_may_run",
@@ -31,7 +32,7 @@ SLOW = (
     "test_thousands_arrive_at_once",
     "test_thousands_of_held_jobs_of_a_key_delay_no_other_keys_job",
 )
-IN_MEMORY = ("lifetime", "races", "limit_races", "wakeups")
+IN_MEMORY = ("lifetime", "races", "limits.races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
 
 _first_cases: dict[tuple[str, str], str] = {}
@@ -39,13 +40,13 @@ _first_cases: dict[tuple[str, str], str] = {}
 
 def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator]:
     """The contract ships with Rota, and so cannot carry the markers of this project's tiers."""
-    names = {item.function.__module__.rpartition(".")[2], item.originalname}
+    names = {item.function.__module__.removeprefix("rota.testing.contract."), item.originalname}
     store = item.callspec.params["store_url"] if hasattr(item, "callspec") else "sqlite"
     is_first = _first_cases.setdefault((item.originalname, store), item.name) == item.name
     if store == "postgres":
         is_quick = not names.isdisjoint(QUICK_ON_POSTGRES if is_first else ALL_CASES)
     elif store == "memory":
-        is_quick = names.isdisjoint(("races", "limit_races"))
+        is_quick = names.isdisjoint(("races", "limits.races"))
     else:
         is_quick = is_first or names.isdisjoint(FIRST_CASE)
     stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))

@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from rota import NotSupported, Rota
-from rota.execution.eager import run_eagerly
+from rota.execution.eager.jobs import run_eagerly
 from rota.http.schemas import JOB
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.jobs import FIELDS, Is, fields, json_keys, row_of_new
@@ -45,7 +45,7 @@ def test_a_claim_has_the_fields_that_the_worker_needs():
 
 
 def test_redis_has_each_field_under_the_same_number_in_lua():
-    source = (files("rota.stores.redis") / "scripts" / "prelude" / "base.lua").read_text()
+    source = (files("rota.stores.redis") / "jobs" / "prelude" / "base.lua").read_text()
     block = re.search(r"(?ms)^local TASK, .*?\n\n", source)[0]
     numbers = {}
     for names, values in re.findall(r"local (.*) = (.*)", block):

@@ -6,11 +6,11 @@ import pytest
 
 from rota import Limit
 from rota.model import Claimed, ClaimRequest, Completion, Handover, Succeeded
-from rota.rules.handover import MAX_DUE_PARTITIONS
+from rota.rules.limits.handover import MAX_DUE_PARTITIONS
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import NOW, ids, put
-from rota.testing.contract.limit_helpers import admit_all, job, join_worker, mail
+from rota.testing.contract.limits.helpers import admit_all, job, join_worker, mail
 
 NAME = "per tenant"
 PER_TENANT = mail(concurrency=Limit(1, key=lambda tenant: tenant, name=NAME))

@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from rota import Rota, current_job
-from rota.admin.calls import running_jobs
+from rota.admin.batches import running_jobs
 from rota.model import Released, Snoozed
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.stores.base import Store
@@ -22,7 +22,7 @@ from rota.stores.redis.client import batched
 from rota.stores.shared import stacks
 from rota.stores.shared.series import SeriesTable
 from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, having, join, running
-from rota.testing.contract.signals import waiting_for_ok
+from rota.testing.contract.messages.signals import waiting_for_ok
 
 
 def test_a_job_keeps_its_newest_logs_once_its_claims_have_two_digits(store: Store) -> None:
@@ -43,7 +43,7 @@ def test_previews_of_jobs_are_read_beyond_the_first_script(store: Store, monkeyp
 
 
 def test_running_jobs_are_read_beyond_the_first_page(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.admin.calls._PAGE", 2)
+    monkeypatch.setattr("rota.admin.batches._PAGE", 2)
     worker = join(store)
     ids = [running(store, worker).id for _ in range(5)]
     assert [job.id for job in running_jobs(store, 10).jobs] == sorted(ids, reverse=True)
@@ -62,7 +62,7 @@ def test_a_link_that_differs_is_noticed_on_every_page(store_url: str, monkeypatc
 
 
 def test_logs_are_saved_beyond_the_first_script(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.stores.redis.logs.batched", partial(batched, size=2))
+    monkeypatch.setattr("rota.stores.redis.logs.store.batched", partial(batched, size=2))
     store, worker = having(store, "save_logs"), join(store)
     logs = [LogRow(running(store, worker).id, 1, 1, f"[{number}]") for number in range(5)]
     store.save_logs(worker, logs)
@@ -80,8 +80,8 @@ def test_previews_of_steps_are_read_beyond_the_first_script(store: Store, monkey
 
 
 def test_signal_waits_are_found_on_every_page_of_scheduled_jobs(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.stores.redis.workflows.MAX_PER_SCRIPT", 2)
-    monkeypatch.setattr("rota.stores.sql.signals._FIRST_COUNTED", 2)
+    monkeypatch.setattr("rota.stores.redis.dependencies.links.MAX_PER_SCRIPT", 2)
+    monkeypatch.setattr("rota.stores.sql.messages.signals._FIRST_COUNTED", 2)
     store, worker = having(store, "signal_waits"), join(store)
     store.require(SIGNALS)
     jobs = [waiting_for_ok(store, worker) for _ in range(5)]

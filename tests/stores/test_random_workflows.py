@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from rota._utils.clock import SECOND
 from rota.model import Again, Claimed, Dependency, Failed, JobRow, NewJob, State, Succeeded, Transition
 from rota.stores.base import Store
+from rota.testing.contract.dependencies.helpers import PARKED, settle
 from rota.testing.contract.helpers import BROKEN, NOW, OUTCOMES, claim, everything, finish, having, join, new
-from rota.testing.contract.workflow_helpers import PARKED, settle
 from support.stores import only_full
 from support.workflow_model import Graph, Node
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from rota import Abandon, Job, Rota, current_job
 from rota.codec.signal_types import describe_type
-from rota.rules.steps import EXPECTS, SKIPPED, stored_name
+from rota.rules.steps.names import EXPECTS, SKIPPED, stored_name
 from rota.stores.fallback import extended
 
 

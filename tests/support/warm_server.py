@@ -15,7 +15,13 @@ from types import ModuleType
 
 PRELOADED = (
     *("rota.app.app", "rota.worker.worker", "rota.cli.group", "rota.cli.commands.worker"),
-    *("rota.app.messages", "rota.app.schedules", "rota.execution.eager", "rota.tasks.mapping", "rota.tasks.row_calls"),
+    *(
+        "rota.app.messages.post",
+        "rota.app.schedules",
+        "rota.execution.eager.jobs",
+        "rota.tasks.map.run",
+        "rota.tasks.row_calls",
+    ),
     *("rota.stores.sqlite.database", "rota.stores.postgres.store", "rota.stores.redis.store"),
 )
 

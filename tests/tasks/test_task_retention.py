@@ -8,7 +8,7 @@ from rota import Abandon, ConfigError, NotSupported, Rota, Snooze, State, curren
 from rota.admin import retention
 from rota.admin.transfer import move
 from rota.model import NEVER
-from rota.stores.sql import retention as sql_retention
+from rota.stores.sql.retention import store as sql_retention
 from rota.testing import Clock, assert_not_enqueued, fresh_store
 from support.stores import kinds
 from support.workers import eventually, working
@@ -68,7 +68,7 @@ def test_a_purge_with_its_own_period_spares_the_task_and_the_other_states(store_
 @every_store
 def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clock, monkeypatch):
     monkeypatch.setattr(sql_retention, "_WINDOW", 4)
-    monkeypatch.setattr("rota.stores.redis.transitions.MAX_PER_SCRIPT", 4)
+    monkeypatch.setattr("rota.stores.redis.jobs.transitions.MAX_PER_SCRIPT", 4)
     with Rota(store_url, clock=clock) as app:
         pay, plain = declare(app, "pay", keep_succeeded="90d"), declare(app, "plain")
         for tied in (7, 1, 1, 5):

@@ -8,7 +8,7 @@ from rota import ConfigError, Cron, Every, Rota, current_job
 from rota._utils import spellings
 from rota._utils.durations import parse_duration
 from rota.cli.params import memory_size
-from rota.rules.limit_sizes import read_rate
+from rota.rules.limits.sizes import read_rate
 from rota.testing import Clock
 
 TEXT, TIME = "2030-01-31 9am Europe/Berlin", datetime(2030, 1, 31, 8, tzinfo=UTC)

@@ -12,8 +12,8 @@ import rota
 from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, TIMED_OUT, Attempt, Phase
+from rota.execution.limits.rates import Reservation
 from rota.execution.outcomes import not_started
-from rota.execution.rates import Reservation
 from rota.model import Claimed
 from rota.rules.outcomes import Interrupted, Stopped
 

@@ -122,7 +122,7 @@ def test_a_success_that_is_not_kept_is_reported_by_one_attempt_alone(effects_url
 def test_a_success_that_is_not_kept_stays_until_its_worker_has_seen_it(
     effects_url: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr("rota.rules.pruning.MIN_INTERVAL", 0.01)
+    monkeypatch.setattr("rota.rules.retention.MIN_INTERVAL", 0.01)
     committed, go = threading.Event(), threading.Event()
     told: list[str] = []
     with Rota(effects_url, keep_succeeded=0, keep_failed=0.001) as app:

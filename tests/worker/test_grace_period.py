@@ -11,7 +11,7 @@ import pytest
 from rota import Rota
 from rota._utils.clock import machine_now
 from rota.model import State
-from rota.rules import leases
+from rota.rules.workers import leases
 from rota.worker import Worker
 from support.app_helpers import claimed
 from support.fault_proxy import FaultProxy

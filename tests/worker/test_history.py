@@ -12,7 +12,7 @@ import pytest
 
 from rota import Rota, State, StoreUnavailable, current_job
 from rota._utils.clock import SECOND
-from rota.execution.history import HistoryRecorder
+from rota.execution.history.recorder import HistoryRecorder
 from rota.model import HistoryRow, Lost
 from rota.stores.shared.history import history_of, roll_up_pending
 from rota.testing.contract.helpers import NOW, claim, join, new, put

@@ -54,7 +54,7 @@ def test_interleaved_jobs_keep_only_their_own_lines(store_url, capsys, caplog):
 
 
 def test_a_running_job_is_followed_to_its_end(app, go, monkeypatch):
-    monkeypatch.setattr("rota.worker.job_logs.SAVE_INTERVAL", 0.02)
+    monkeypatch.setattr("rota.worker.logs.SAVE_INTERVAL", 0.02)
     monkeypatch.setattr("rota.cli.commands.jobs.logs._POLL_INTERVAL", 0.01)
 
     def slow():
@@ -238,8 +238,8 @@ def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplo
 
 def test_a_worker_sweeps_the_logs_that_an_earlier_release_left(jobs_db, monkeypatch):
     app = Rota(f"sqlite:///{jobs_db}", job_logs="all")
-    monkeypatch.setattr("rota.worker.job_logs.SAVE_INTERVAL", 0.005)
-    monkeypatch.setattr("rota.worker.job_logs._SWEEP_SIZE", 1)
+    monkeypatch.setattr("rota.worker.logs.SAVE_INTERVAL", 0.005)
+    monkeypatch.setattr("rota.worker.logs._SWEEP_SIZE", 1)
     greet = app.task(name="greet")(lambda: print("hello"))
     kept, gone = greet.enqueue(), greet.enqueue()
     app.drain()
@@ -302,7 +302,7 @@ def test_a_secret_is_hidden_whole_although_another_is_its_beginning(app):
 
 
 def test_a_job_with_too_many_secrets_to_search_for_shows_no_line(app, monkeypatch):
-    monkeypatch.setattr("rota.tasks.log_masking._MAX_SECRETS", 2)
+    monkeypatch.setattr("rota.tasks.redaction.logs._MAX_SECRETS", 2)
     job = app.task(name="login")(lambda password: print("tried", *password)).enqueue(["first", "second", "third"])
     app.drain()
     assert [line["text"] for line in json.loads(command(app, job.id, "--json"))["lines"]] == ["[redacted]"]

@@ -9,7 +9,7 @@ import pytest
 
 from rota import Rota
 from rota.model import State
-from rota.rules.prefetch import MAX_CLAIM_BYTES, Prefetch
+from rota.rules.workers.prefetch import MAX_CLAIM_BYTES, Prefetch
 from rota.worker.dispatch import fetcher
 from support.patience import PATIENCE
 from support.workers import eventually, working

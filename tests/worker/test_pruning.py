@@ -7,7 +7,7 @@ import pytest
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota.model import State
-from rota.rules import pruning
+from rota.rules import retention as pruning
 from rota.testing.contract.helpers import new
 from support.workers import eventually, working
 

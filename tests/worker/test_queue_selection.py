@@ -9,7 +9,7 @@ import pytest
 
 from rota import Rota, State
 from rota.model import ClaimRequest, Completion, Succeeded
-from rota.testing.contract.limit_helpers import join_worker
+from rota.testing.contract.limits.helpers import join_worker
 from support.workers import eventually, working
 
 

@@ -9,11 +9,12 @@ import pytest
 from msgspec.structs import replace
 
 from rota import ConfigError, NotSupported, Rota, RotaError, WaitTimeout, current_job
-from rota.admin import health, unfinished_counts
+from rota.admin import unfinished_counts
+from rota.admin.health import check as health
+from rota.admin.health.wait_limits import WaitLimits
 from rota.execution.attempt import Attempt
 from rota.metrics import Collector
 from rota.model import ClaimRequest
-from rota.rules.wait_limits import WaitLimits
 from rota.testing.contract.helpers import worker_row
 from support.app_helpers import states
 from support.patience import PATIENCE

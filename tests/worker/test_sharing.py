@@ -11,11 +11,11 @@ import pytest
 from rota import ArgumentsError, ConfigError, Limit, Rota, current_job
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.model import Reserved
-from rota.rules.queue_choice import QueuesOption, read_queues, write_queues
+from rota.rules.queues.choice import QueuesOption, read_queues, write_queues
 from rota.testing import Clock
 from rota.testing.contract.helpers import join
 from rota.worker import Worker
-from rota.worker.dispatch.pacer import Pacer
+from rota.worker.dispatch.limits.pacer import Pacer
 from rota.worker.slots import Slots
 from support.workers import eventually, working
 from worker import quota_tasks
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.all_stores
 @pytest.fixture(autouse=True)
 def no_prefetch(monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow machine would release prefetched jobs, which changes the order of starts."""
-    monkeypatch.setattr("rota.rules.prefetch.MAX_PREFETCH", 0)
+    monkeypatch.setattr("rota.rules.workers.prefetch.MAX_PREFETCH", 0)
 
 
 def work_off(app: Rota, **options: object) -> None:
@@ -244,7 +244,7 @@ def test_refund_lets_held_jobs_start_and_a_failed_attempt_is_charged(app: Rota) 
 
 
 def test_jobs_that_wait_for_a_slot_use_none_of_a_burst(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.worker.dispatch.pacer.jobs_per_slot", lambda took: 10)  # as after very short jobs
+    monkeypatch.setattr("rota.worker.dispatch.limits.pacer.jobs_per_slot", lambda took: 10)  # as after very short jobs
     running, may_end = threading.Event(), threading.Event()
 
     @app.task(rate=Limit("1/d", burst=20))

@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, virtual_time
 from rota._utils.wakeup import Wakeup
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, MISSED, Attempt
-from rota.execution.rates import Reservation
+from rota.execution.limits.rates import Reservation
 from rota.model import SUCCEEDED, Again, Claimed, Released
 from rota.model.outcomes import Cooldown
 from rota.worker.dispatch.timeouts import Timeouts

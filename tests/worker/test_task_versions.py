@@ -208,7 +208,7 @@ def test_an_outage_before_the_version_is_stored_fails_no_job(deploy: Deploy, cal
     app = deploy(2, at_most_once=True)
     job = app.tasks["onboard"].enqueue()
     with monkeypatch.context() as patch:
-        patch.setattr("rota.stores.sql.workflows.pin_version", unavailable)
+        patch.setattr("rota.stores.sql.steps.save.pin_version", unavailable)
         with working(app):
             eventually(lambda: "could not be stored" in (job.refresh().reason or ""))
     assert (job.status, job.attempt, calls) == (State.SCHEDULED, 0, [])

@@ -7,7 +7,7 @@ import pytest
 
 from rota import Rota
 from rota.metrics import exposition
-from rota.rules import pruning
+from rota.rules import retention as pruning
 from rota.worker import Worker
 from support.workers import eventually, working
 

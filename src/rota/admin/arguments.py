@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from rota._utils.signatures import read_signature
 from rota._utils.text import parse_bool
 from rota.admin.bulk import BulkChange
-from rota.admin.restarts import check_step
+from rota.admin.steps.restarts import check_step
 from rota.codec import encode_untyped
 from rota.codec.json_values import check_size, encode_json
 from rota.codec.pending import slots_of
@@ -25,12 +25,12 @@ from rota.codec.previews import Cut
 from rota.codec.typed_json import RefusedJson, check_typed, is_too_deep
 from rota.errors import ArgumentsError, MoveRefused
 from rota.model import Changed, JobRow, State
-from rota.rules.restarts import check_from_step
 from rota.rules.search import Hidden
+from rota.rules.steps.restarts import check_from_step
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
 from rota.tasks.app_protocol import App
-from rota.tasks.redaction import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 from rota.tasks.task import Task
 
 EDITABLE = (State.FAILED, State.CANCELLED)

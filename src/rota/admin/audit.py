@@ -19,9 +19,9 @@ from rota.codec.text import clean, one_line
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
 from rota.model import Edit, Transition
-from rota.rules.history import HOUR, RETENTION
-from rota.rules.limit_status import LimitStatus
-from rota.rules.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, position_of
+from rota.rules.history.rollup import HOUR, RETENTION
+from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, position_of
+from rota.rules.limits.status import LimitStatus
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table

@@ -16,7 +16,7 @@ from rota._utils.clock import Micros
 from rota._utils.progress import no_progress
 from rota.admin import jobs
 from rota.admin.audit import Recorder, describe_change
-from rota.admin.followers import Stranded, retry_with_followers, stranded_by
+from rota.admin.dependencies.followers import Stranded, retry_with_followers, stranded_by
 from rota.admin.jobs import BATCH_SIZE, Guard, ProgressCallback, Step, Where
 from rota.admin.search import ArgsMatcher, Search, SearchPage, args_contain, filter_of, search_jobs
 from rota.codec.values import brief
@@ -24,7 +24,7 @@ from rota.errors import ConfigError
 from rota.model import Changed, Edit, JobRow, State, Transition
 from rota.stores.base import Store
 from rota.stores.fallback import extended
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 
 class Change(Struct, frozen=True):

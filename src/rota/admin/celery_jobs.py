@@ -21,7 +21,7 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews, whole_call
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
-from rota.tasks.redaction import CELERY_ENVELOPE
+from rota.tasks.redaction.values import CELERY_ENVELOPE
 
 NOTICE_KEPT: Micros = 30 * 86400 * SECOND
 _REFUSAL_KEPT = 366 * 86400.0

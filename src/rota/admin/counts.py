@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import Count, State, Unfinished
 from rota.model.queries import UnfinishedCount
+from rota.rules.queues.pauses import last_resume, pause_name
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
+
+DUE_STATES = frozenset({State.QUEUED, State.HELD})
 
 
 def unfinished_counts(store: Store, now: Micros | None = None) -> list[UnfinishedCount]:
@@ -54,3 +59,16 @@ def all_counts(store: Store) -> list[Count]:
         return store.counts()
     finished = finished_counts(store)
     return [Count(each.queue, each.task, each.state, each.jobs, each.oldest) for each in unfinished_counts(store)] + finished
+
+
+def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
+    """Return the counts of jobs that are due. Without a worker to promote them, due jobs stay scheduled."""
+    return [count for count in counts if count.state in DUE_STATES or (count.state is State.SCHEDULED and count.oldest <= now)]
+
+
+def since_resume(counts: Sequence[Count], resumed: Mapping[str, Micros]) -> list[Count]:
+    """Return the counts with `oldest` as the start of the wait: no earlier than when its queue or task was `resumed`."""
+    return [
+        replace(count, oldest=max(count.oldest, last_resume(count.queue, resumed), resumed.get(pause_name(count.task), 0)))
+        for count in counts
+    ]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from rota.model import JobRow, State
-from rota.rules.crashes import ALONE_AFTER, SUSPECT_AFTER, has_blame, recorded_losses
+from rota.rules.retry.crashes import ALONE_AFTER, SUSPECT_AFTER, has_blame, recorded_losses
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 

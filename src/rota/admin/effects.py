@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.admin.followers import cancelled_followers
+from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.search import is_retrying
 from rota.model import Cause, JobRow, State, Transition
 from rota.model.legacy_causes import cause_of

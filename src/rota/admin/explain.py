@@ -6,28 +6,26 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
 from rota._utils.clock import SECOND, Micros
-from rota.admin.calls import last_call, running_jobs
+from rota.admin.batches import last_call, running_jobs
 from rota.admin.counts import unfinished_counts
 from rota.admin.crashes import is_alone, is_blamed
-from rota.admin.followers import first_cause
-from rota.admin.hangs import MAX_RUNNING
+from rota.admin.dependencies.followers import first_cause
+from rota.admin.health.problems.hangs import MAX_RUNNING
+from rota.admin.health.problems.stalls import stalled_workers
 from rota.admin.limits import list_limits
 from rota.admin.queues import queue_pause, task_pauses
-from rota.admin.stalls import stalled_workers
-from rota.admin.waits import wait_of
+from rota.admin.steps.waits import wait_of
 from rota.errors import ArgumentsError
 from rota.model import Count, Filter, JobRow, PauseRow, State, WorkerRow
 from rota.model.batches import group_in
 from rota.rules.explain import Explanation, explain
-from rota.rules.hangs import TaskTraits
-from rota.rules.limit_status import LimitStatus
-from rota.rules.occupancy import Occupancy, able_workers, occupancy
-from rota.rules.stalls import Stall
+from rota.rules.explain.occupancy import Occupancy, Stall, TaskTraits, able_workers, occupancy
+from rota.rules.limits.status import LimitStatus
 from rota.rules.versions import is_newer
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_call
-from rota.tasks.limits import LimitRegistry
+from rota.tasks.limits.registry import LimitRegistry
 
 _MAX_SCANNED = 1_000
 """The most jobs of one queue or task that an explanation scans."""

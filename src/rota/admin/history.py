@@ -12,7 +12,7 @@ from rota._utils.clock import SECOND, Micros, to_duration
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Activity, Depth, HistoryRange
-from rota.rules.history import HOUR, INDEX, MINUTE, PENDING, RETENTION, Cell, Scope, floor, roll_up, series_name
+from rota.rules.history.rollup import HOUR, INDEX, MINUTE, PENDING, RETENTION, Cell, Scope, floor, roll_up, series_name
 from rota.rules.options import check_name
 from rota.stores.base import HistoryStore, Store
 from rota.stores.fallback import extended

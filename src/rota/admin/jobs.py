@@ -14,19 +14,19 @@ from rota._utils.progress import no_progress
 from rota.admin import retention
 from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
-from rota.admin.restarts import retry_from_step
+from rota.admin.steps.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
 from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.model.admin import Retention
 from rota.model.states import WAITING
 from rota.rules.options import MAX_INT32, check_name
-from rota.rules.restarts import check_from_step
+from rota.rules.steps.restarts import check_from_step
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
 from rota.stores.shared import streaks
-from rota.tasks.conversion import optional_task_name
+from rota.tasks.declaration.conversion import optional_task_name
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""

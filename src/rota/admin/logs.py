@@ -9,15 +9,15 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from rota.admin.calls import job_logs
+from rota.admin.batches import job_logs
 from rota.codec.pending import readable_payload
 from rota.model import JobRow
 from rota.model.logs import LogRow
-from rota.rules.job_logs import LogLine, lines_of, record_in
+from rota.rules.logs import LogLine, lines_of, record_in
 from rota.stores.base import Store
 from rota.stores.fallback import extended
-from rota.tasks.log_masking import masked, occurring, secrets_in
-from rota.tasks.redaction import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.tasks.redaction.logs import masked, occurring, secrets_in
+from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
 
 def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] = (0, 0)) -> list[LogLine]:

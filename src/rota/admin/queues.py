@@ -17,7 +17,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.model import UNFINISHED, Filter, PauseRow, State, Unfinished, WorkerRow
 from rota.rules.options import check_name
-from rota.rules.pauses import ALL_QUEUES, EVERY, describe_pause, last_resume, pause_name, paused_task, resume_command
+from rota.rules.queues.pauses import ALL_QUEUES, EVERY, describe_pause, last_resume, pause_name, paused_task, resume_command
 from rota.rules.suggestions import did_you_mean
 from rota.rules.times import time_or_duration
 from rota.stores.base import Feature, Store, supports

@@ -11,9 +11,10 @@ from typing import Any
 from msgspec.structs import asdict
 
 from rota.admin.audit import AuditRecord
-from rota.admin.health import Stats
+from rota.admin.health.problems.kinds import Problem
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
+from rota.admin.stats import Stats
 from rota.errors import JobNotFound
 from rota.model import AttemptRow, Changed, Migration, State, TransferLock, Waiting, WorkerRow
 from rota.model.calls import Call
@@ -21,8 +22,7 @@ from rota.model.lasting_keys import LastingKey
 from rota.model.legacy_causes import cause_of
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
-from rota.rules.health import Problem
-from rota.rules.limit_status import LimitStatus
+from rota.rules.limits.status import LimitStatus
 from rota.tasks.job import Job
 from rota.tasks.job_record import Record as Record
 from rota.tasks.job_record import decode_payload as decode_payload
@@ -31,7 +31,7 @@ from rota.tasks.job_record import job_record as job_record
 from rota.tasks.job_record import partition_key, progress_record
 from rota.tasks.job_record import split_arguments as split_arguments
 from rota.tasks.job_record import to_seconds as to_seconds
-from rota.tasks.saved_steps import SavedStep
+from rota.tasks.steps.saved import SavedStep
 
 
 def waiting_record(jobs: Waiting | None) -> Record | None:

@@ -8,11 +8,11 @@ from typing import Any
 from rota._utils.clock import Micros
 from rota.model import State
 from rota.model.admin import PrunePosition, Retention
-from rota.rules import pruning
+from rota.rules import retention as pruning
 from rota.rules.options import MAX_INT32
 from rota.stores.base import Store
 from rota.stores.fallback import extended
-from rota.tasks.declarations import with_longest
+from rota.tasks.declaration.stored import with_longest
 from rota.tasks.task import Task
 
 Ages = Mapping[State, Micros]

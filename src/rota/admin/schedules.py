@@ -14,19 +14,19 @@ from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
-from rota.rules.cron import in_words
-from rota.rules.cron_syntax import misleading_step
-from rota.rules.intervals import interval_in_words, parse_every
 from rota.rules.options import check_name
-from rota.rules.schedule_bounds import split_bounds
-from rota.rules.schedule_options import inherited
-from rota.rules.schedules import Timing, differs, last_runs, new_schedule, overdue, run_times
+from rota.rules.schedules.bounds import split_bounds
+from rota.rules.schedules.cron import in_words
+from rota.rules.schedules.cron_syntax import misleading_step
+from rota.rules.schedules.intervals import interval_in_words, parse_every
+from rota.rules.schedules.options import inherited
+from rota.rules.schedules.runs import Timing, differs, last_runs, new_schedule, overdue, run_times
 from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.schedules import ScheduleRegistry, scheduled_job
-from rota.tasks.stored_schedules import TaskOptions
+from rota.tasks.schedules.registry import ScheduleRegistry, scheduled_job
+from rota.tasks.schedules.stored import TaskOptions
 from rota.tasks.task import Task
 
 Status = Literal["active", "new", "changed", "overdue", "paused", "ended"]

@@ -12,9 +12,9 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts, finished_counts, unfinished_counts
-from rota.admin.followers import find_stranded
+from rota.admin.dependencies.followers import find_stranded
 from rota.admin.jobs import where
-from rota.admin.signal_waits import Waits, all_waits, awaits, check_signal_name, read_waits
+from rota.admin.messages.signal_waits import Waits, all_waits, awaits, check_signal_name, read_waits
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
@@ -26,7 +26,7 @@ from rota.rules.search import Hidden, matches, parse_query
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import whole_call
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""

@@ -17,7 +17,7 @@ from rota.errors import ConfigError, NotSupported, RotaError, WaitTimeout
 from rota.model import Filter, State, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.rules.options import check_flag
-from rota.rules.pauses import EVERY
+from rota.rules.queues.pauses import EVERY
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews

@@ -30,8 +30,8 @@ from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
-from rota.rules.job_logs import LogMode, check_mode
 from rota.rules.limits import ConcurrencyOption, RateOption
+from rota.rules.logs import LogMode, check_mode
 from rota.rules.options import (
     Options,
     UserConnection,
@@ -53,12 +53,13 @@ from rota.stores.lazy import LazyStore
 from rota.stores.shared.url import choose_url, mark_explicit_none
 from rota.stores.transactions import check_known
 from rota.stores.transactions.scope import ConnectionScope
-from rota.tasks.batch_task import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
-from rota.tasks.conversion import ForeignTask, optional_task_name, task_name
-from rota.tasks.decorators import is_coroutine_function
+from rota.tasks.batches import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
+from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
+from rota.tasks.declaration.decorators import is_coroutine_function
+from rota.tasks.declaration.names import is_second_import, name_conflict, name_of
+from rota.tasks.declaration.origin import current_origin, declaration_watchers
 from rota.tasks.events import Event
-from rota.tasks.fairness import FairKey
-from rota.tasks.hooks import (
+from rota.tasks.hooks.registry import (
     AroundHook,
     EnqueueHook,
     FailureHook,
@@ -71,41 +72,44 @@ from rota.tasks.hooks import (
     wrapping_hook,
 )
 from rota.tasks.job import Job, not_found
-from rota.tasks.limits import LimitRegistry, declared_limits
+from rota.tasks.limits.fairness import FairKey
+from rota.tasks.limits.registry import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
-from rota.tasks.names import is_second_import, name_conflict, name_of
-from rota.tasks.origin import current_origin, declaration_watchers
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.resources import Per, Resource, ResourceDecorator, Transaction
-from rota.tasks.runtime import Runtime, run_lending_loop
-from rota.tasks.schedules import Entry, ScheduleRegistry
+from rota.tasks.resources.resource import Per, Resource, ResourceDecorator, Transaction
+from rota.tasks.resources.runtime import Runtime, run_lending_loop
+from rota.tasks.schedules.registry import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.task import Task, TaskDecorator, TaskDefaults, check_function, check_isolated
 
 if TYPE_CHECKING:
     from rota import admin
+    from rota.admin.health import wait_limits
+    from rota.admin.health.problems import kinds as health_rules
     from rota.app import schedules as schedule_edits
     from rota.execution import host, inline
-    from rota.rules import health as health_rules
-    from rota.rules import retry_policies, schedule_changes, wait_limits
+    from rota.rules.retry import policies as retry_policies
+    from rota.rules.schedules import changes as schedule_changes
     from rota.stores.shared import option_names
-    from rota.tasks import declarations, redaction, stored_schedules
-    from rota.tasks import defaults as task_defaults
+    from rota.tasks.declaration import defaults as task_defaults
+    from rota.tasks.declaration import stored as declarations
+    from rota.tasks.redaction import values as redaction
+    from rota.tasks.schedules import stored as stored_schedules
     from rota.worker.embedded.asgi import Lifespan
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 else:
     admin = LazyModule("rota.admin")
     schedule_edits = LazyModule("rota.app.schedules")
-    declarations = LazyModule("rota.tasks.declarations")
-    task_defaults = LazyModule("rota.tasks.defaults")
-    stored_schedules = LazyModule("rota.tasks.stored_schedules")
-    redaction = LazyModule("rota.tasks.redaction")
+    declarations = LazyModule("rota.tasks.declaration.stored")
+    task_defaults = LazyModule("rota.tasks.declaration.defaults")
+    stored_schedules = LazyModule("rota.tasks.schedules.stored")
+    redaction = LazyModule("rota.tasks.redaction.values")
     host = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
-    health_rules = LazyModule("rota.rules.health")
-    retry_policies = LazyModule("rota.rules.retry_policies")
-    schedule_changes = LazyModule("rota.rules.schedule_changes")
-    wait_limits = LazyModule("rota.rules.wait_limits")
+    health_rules = LazyModule("rota.admin.health.problems.kinds")
+    retry_policies = LazyModule("rota.rules.retry.policies")
+    schedule_changes = LazyModule("rota.rules.schedules.changes")
+    wait_limits = LazyModule("rota.admin.health.wait_limits")
     option_names = LazyModule("rota.stores.shared.option_names")
 
 log = logging.getLogger("rota")
@@ -839,7 +843,7 @@ class Rota:
 
     def stats(self) -> admin.Stats:
         """Return job counts by state, queue and task, how long the oldest job has waited, and the workers."""
-        return admin.health.stats(self._admin_store, self.now())
+        return admin.stats.stats(self._admin_store, self.now())
 
     astats = async_variant(stats)
 
@@ -878,11 +882,11 @@ class Rota:
     ) -> list[admin.Problem]:
         ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
-        found = admin.health.check(
+        found = admin.check.check(
             self._admin_store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived
         )
         if check_flag("jobs", jobs):
-            found += admin.health.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks)
+            found += admin.check.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks)
         return found
 
     acheck = async_variant(check)
@@ -985,7 +989,7 @@ class Rota:
     ) -> list[admin.LastingKey]:
         """List the unique keys that outlast their jobs and have not expired: all, those of a task, or one."""
         store, now = self._client.key_store()
-        return admin.lasting_keys.held(store, optional_task_name(task), key, limit, now)
+        return admin.keys.held(store, optional_task_name(task), key, limit, now)
 
     alasting_keys = async_variant(lasting_keys)
 
@@ -999,7 +1003,7 @@ class Rota:
         """
         check_may_write("releases a key")
         store, now = self._client.key_store()
-        return admin.lasting_keys.release(store, task_name(task), key, now)
+        return admin.keys.release(store, task_name(task), key, now)
 
     arelease_key = async_variant(release_key)
 

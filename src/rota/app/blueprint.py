@@ -16,10 +16,10 @@ from rota.errors import ConfigError
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.tasks.enqueuer import Enqueuer
-from rota.tasks.environment import current
-from rota.tasks.hooks import Hook
-from rota.tasks.resources import Resource
-from rota.tasks.schedules import Entry
+from rota.tasks.hooks.registry import Hook
+from rota.tasks.resources.environment import current
+from rota.tasks.resources.resource import Resource
+from rota.tasks.schedules.registry import Entry
 from rota.tasks.task import Task, TaskDefaults
 
 

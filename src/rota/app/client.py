@@ -19,7 +19,7 @@ from rota._utils.loops import running_loop
 from rota._utils.write_guard import check_may_write
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
-from rota.app.eager_keys import EagerKeys
+from rota.app.keys.eager import EagerKeys
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResourceError, ResultError
@@ -27,7 +27,7 @@ from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, 
 from rota.model.lasting_keys import NO_TASK
 from rota.model.logs import LogRow
 from rota.rules.options import Options
-from rota.rules.schedules import Timing, timing_of
+from rota.rules.schedules.runs import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.extended import KeyStore
@@ -40,22 +40,24 @@ from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
-from rota.tasks.enqueue_hooks import HookedEnqueue
+from rota.tasks.dependencies.parents import Parent
 from rota.tasks.enqueuer import Batch
-from rota.tasks.hooks import AnyHook, When, checked_hook
+from rota.tasks.hooks.enqueue import HookedEnqueue
+from rota.tasks.hooks.registry import AnyHook, When, checked_hook
 from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
-from rota.tasks.parents import Parent
-from rota.tasks.resource_scope import current_scope
-from rota.tasks.runtime import run_lending_loop
-from rota.tasks.schedules import Entry, warn_of_misleading_step
+from rota.tasks.resources.runtime import run_lending_loop
+from rota.tasks.resources.scope import current_scope
+from rota.tasks.schedules.registry import Entry, warn_of_misleading_step
 
 if TYPE_CHECKING:
     from rota import admin
     from rota._utils import awaited
-    from rota.app import changes, messages, schedules, signal_sender
-    from rota.app import step_scope as step_scopes
-    from rota.execution import eager
-    from rota.execution import eager_workflows as workflows
+    from rota.app import changes, schedules
+    from rota.app import steps as step_scopes
+    from rota.app.messages import post as messages
+    from rota.app.messages import signals as signal_sender
+    from rota.execution.eager import jobs as eager
+    from rota.execution.eager import workflows as workflows
     from rota.stores.sql import transactional
     from rota.stores.transactions import enqueue as on_connection
     from rota.stores.transactions.uncommitted import Observer
@@ -63,12 +65,12 @@ else:
     admin = LazyModule("rota.admin")
     awaited = LazyModule("rota._utils.awaited")
     changes = LazyModule("rota.app.changes")
-    messages = LazyModule("rota.app.messages")
+    messages = LazyModule("rota.app.messages.post")
     schedules = LazyModule("rota.app.schedules")
-    signal_sender = LazyModule("rota.app.signal_sender")
-    step_scopes = LazyModule("rota.app.step_scope")
-    eager = LazyModule("rota.execution.eager")
-    workflows = LazyModule("rota.execution.eager_workflows")
+    signal_sender = LazyModule("rota.app.messages.signals")
+    step_scopes = LazyModule("rota.app.steps")
+    eager = LazyModule("rota.execution.eager.jobs")
+    workflows = LazyModule("rota.execution.eager.workflows")
     transactional = LazyModule("rota.stores.sql.transactional")
     on_connection = LazyModule("rota.stores.transactions.enqueue")
 
@@ -342,7 +344,7 @@ class Client:
             self.test_transactions.join_for(ids)
 
     def logs_of(self, id: str) -> list[LogRow]:
-        return admin.calls.job_logs(self.app.store, id)
+        return admin.batches.job_logs(self.app.store, id)
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
         return self.app.store.attempts(id) if is_id(id) else []

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from rota.model import NewJob
 from rota.rules.options import Options
-from rota.rules.schedules import Timing
+from rota.rules.schedules.runs import Timing
 from rota.stores.base import SignalStore
 from rota.tasks.app_protocol import App
 

@@ -21,7 +21,7 @@ from rota.app.read_only import read_only
 from rota.app.together import Together
 from rota.codec import failure_of
 from rota.errors import NotSupported
-from rota.execution.inputs import filled_arguments
+from rota.execution.dependencies import filled_arguments
 from rota.execution.rehearsal import RehearsedAttempt
 from rota.execution.steps.unread import Unread, sent_to
 from rota.model import NEVER, Claimed, Filter, JobRow, State

@@ -15,13 +15,13 @@ from rota.app.together import Together
 from rota.codec.json_values import check_size
 from rota.errors import NotSupported
 from rota.model import NewJob, ScheduleChange, ScheduleRecords
-from rota.rules import schedule_changes
 from rota.rules.options import UNNAMED, check_name, new_job
-from rota.rules.schedule_changes import ScheduleForm
-from rota.rules.schedule_options import INHERITABLE, all_except
-from rota.rules.schedules import Timing
+from rota.rules.schedules import changes as schedule_changes
+from rota.rules.schedules.changes import ScheduleForm
+from rota.rules.schedules.options import INHERITABLE, all_except
+from rota.rules.schedules.runs import Timing
 from rota.stores.fallback import extended
-from rota.stores.sql.schedules import change_steps
+from rota.stores.sql.schedules.store import change_steps
 from rota.stores.transactions import (
     WrongDatabase,
     arun_steps,
@@ -33,8 +33,8 @@ from rota.stores.transactions import (
 )
 from rota.stores.transactions.deferred import DeferredCall
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
-from rota.tasks.conversion import task_name
-from rota.tasks.stored_schedules import TaskOptions
+from rota.tasks.declaration.conversion import task_name
+from rota.tasks.schedules.stored import TaskOptions
 
 log = logging.getLogger("rota")
 

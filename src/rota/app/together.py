@@ -12,7 +12,7 @@ from rota.errors import ConfigError
 from rota.model import NewJob
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
-from rota.tasks.enqueue_hooks import in_enqueue_hook
+from rota.tasks.hooks.enqueue import in_enqueue_hook
 from rota.tasks.job import Job, JobClient, adopt
 from rota.tasks.store_boundary import two_stores
 

@@ -22,7 +22,7 @@ from kombu.utils import json as kombu_json
 from kombu.utils.encoding import ensure_bytes
 
 from rota.celery.summaries import HEADERS, CustomSummary
-from rota.tasks.redaction import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
 ENVELOPE = CELERY_ENVELOPE
 """The argument with the rest of the message. It repeats other arguments as text, so its name has the dashboard hide it."""

@@ -51,7 +51,7 @@ from rota.execution.isolation.child import ChildDied
 from rota.model import Cause
 from rota.model.control import Suspend, find_job_control
 from rota.model.legacy_causes import cause_of
-from rota.rules.limit_partitions import BadKey
+from rota.rules.limits.partitions import BadKey
 from rota.tasks.current_job import attempt_of
 
 log = logging.getLogger("rota")

@@ -9,7 +9,7 @@ from typing import Any, Literal
 import msgspec
 
 from rota import ConfigError, Rota
-from rota.rules.job_logs import LogMode
+from rota.rules.logs import LogMode
 from rota.rules.settings import MAX_PAYLOAD
 
 PREFIX = "rota+"

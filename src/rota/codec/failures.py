@@ -29,7 +29,7 @@ _STORED_NAMES = {
     "rota.model.control.JobControl": "rota.signals.Signal",
     "rota.model.control.Retry": "rota.signals.Retry",
     "rota.model.control.Snooze": "rota.signals.Snooze",
-    "rota.rules.limit_partitions.BadKey": "rota.rules.instances.BadKey",
+    "rota.rules.limits.partitions.BadKey": "rota.rules.instances.BadKey",
     "rota.stores.base.dialect.WrongDatabase": "rota.stores.foreign.Elsewhere",
 }
 """The names under which Rota's own exceptions are stored. Hooks and alerts match on them, so they do not follow a rename."""

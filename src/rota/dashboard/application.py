@@ -17,6 +17,8 @@ from werkzeug.wrappers import Request, Response
 
 from rota._utils.asgi import mounted
 from rota._utils.clock import SECOND, to_duration
+from rota.admin.health.problems.kinds import ignored_names
+from rota.admin.health.wait_limits import MaxWait, WaitLimits
 from rota.app import Rota
 from rota.app.named_stores import checked_stores
 from rota.dashboard import security
@@ -26,9 +28,7 @@ from rota.dashboard.routes import ROUTES, STORES_ROUTES
 from rota.dashboard.urls import relative_root, store_path
 from rota.dashboard.views import jobs, metrics, stores
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
-from rota.rules.health import ignored_names
-from rota.rules.wait_limits import MaxWait, WaitLimits
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 _STATIC = Path(__file__).with_name("static")
 _TYPES = {"js": "text/javascript", "css": "text/css", "svg": "image/svg+xml", "woff2": "font/woff2"}

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import msgspec
 
-from rota.admin.graph import Graph, Node
+from rota.admin.dependencies.graph import Graph, Node
 from rota.dashboard.formats import percent, plural
 from rota.model import JobRow, Progress, State
 

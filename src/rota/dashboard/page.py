@@ -23,6 +23,8 @@ from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_count
 from rota.admin.audit import Recorder, describe_change, record
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
+from rota.admin.health.problems.failures import FAILING_RATE
+from rota.admin.health.wait_limits import WaitLimits
 from rota.admin.jobs import BATCH_SIZE
 from rota.admin.queues import queue_pause, task_pauses
 from rota.admin.schedules import timing_in_words
@@ -34,15 +36,13 @@ from rota.dashboard.urls import local_url, relative_root, store_root
 from rota.errors import StoreError
 from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob
-from rota.rules.health import FAILING_RATE
 from rota.rules.options import NAME_LIMIT
-from rota.rules.pauses import ALL_QUEUES
-from rota.rules.prefetch import is_starting
-from rota.rules.wait_limits import WaitLimits
+from rota.rules.queues.pauses import ALL_QUEUES
+from rota.rules.workers.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.worker_names import worker_labels
 from rota.tasks.job import not_found
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 log = logging.getLogger("rota.dashboard")
 

@@ -26,8 +26,8 @@ from rota.django.task_class import declared_options
 from rota.django.transactions import ProjectApp
 from rota.errors import ConfigError
 from rota.tasks.current_job import CurrentJob
-from rota.tasks.hooks import FailedAttempt
-from rota.tasks.limits import LimitRegistry
+from rota.tasks.hooks.registry import FailedAttempt
+from rota.tasks.limits.registry import LimitRegistry
 
 declared_tasks: dict[str, Any] = {}
 """Django's tasks by import path. Every alias knows all of them, because `using(backend=…)` can send a task to any."""

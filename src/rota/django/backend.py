@@ -23,7 +23,7 @@ from rota.django.task_class import RotaTask, as_call
 from rota.django.transactions import ProjectApp, find_job, open_transaction
 from rota.errors import ConfigError
 from rota.rules.messages import call_of
-from rota.rules.schedules import Timing, timing_of
+from rota.rules.schedules.runs import Timing, timing_of
 from rota.tasks.job import Job
 from rota.tasks.task import BoundTask, Calls
 

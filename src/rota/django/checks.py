@@ -20,7 +20,7 @@ from rota.django.discovery import add_schedule, configured_task, import_listed, 
 from rota.django.execution import Executor
 from rota.django.task_class import declared_options
 from rota.errors import ConfigError, DriverMissing
-from rota.rules.queue_choice import slots_by_queue
+from rota.rules.queues.choice import slots_by_queue
 from rota.stores import open_store
 from rota.tasks.task import Task
 

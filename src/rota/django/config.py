@@ -13,7 +13,7 @@ from django.utils.module_loading import import_string
 from rota._utils.celery_hints import keyword_hint
 from rota.app.app import checked_defaults
 from rota.errors import ConfigError
-from rota.tasks.defaults import Defaults, with_defaults
+from rota.tasks.declaration.defaults import Defaults, with_defaults
 from rota.tasks.propagation import ContextPropagator
 
 TASK_OPTIONS = (

@@ -14,7 +14,7 @@ from rota.django import sandbox
 from rota.django.job_state import SessionWatcher, default_locale, public_tenant
 from rota.django.transactions import in_transaction
 from rota.tasks.current_job import CurrentJob
-from rota.tasks.hooks import Hook, When
+from rota.tasks.hooks.registry import Hook, When
 
 
 def manage_connections(app: Rota) -> None:

@@ -19,10 +19,10 @@ from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
 from rota.django.framework import exception, is_task
 from rota.errors import ConfigError
-from rota.rules.cron import Cron
-from rota.rules.intervals import Every
-from rota.rules.schedules import Timing, timing_of
-from rota.tasks.origin import current_origin
+from rota.rules.schedules.cron import Cron
+from rota.rules.schedules.intervals import Every
+from rota.rules.schedules.runs import Timing, timing_of
+from rota.tasks.declaration.origin import current_origin
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")

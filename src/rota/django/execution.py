@@ -23,8 +23,8 @@ from rota.django.task_class import option_hint
 from rota.model import AttemptRow, Failure, State
 from rota.rules.retry import RetryPolicy
 from rota.tasks.current_job import CurrentJob, current_job
-from rota.tasks.decorators import as_called
-from rota.tasks.hooks import FailedAttempt
+from rota.tasks.declaration.decorators import as_called
+from rota.tasks.hooks.registry import FailedAttempt
 
 log = logging.getLogger("rota")
 

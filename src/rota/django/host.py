@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, connections, transaction
 
-from rota.app.step_scope import DeferredStep
+from rota.app.steps import DeferredStep
 from rota.django import sandbox
 from rota.django.config import Config
 from rota.django.job_state import public_tenant
@@ -23,7 +23,7 @@ from rota.model import Outcome
 from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.django import pending_callbacks
 from rota.tasks.events import Event
-from rota.tasks.runtime import lending_loop
+from rota.tasks.resources.runtime import lending_loop
 
 T = TypeVar("T")
 

@@ -18,9 +18,9 @@ from rota.django.codec import decode_call
 from rota.django.framework import TaskError, TaskResult, TaskResultStatus, unvalidated_copy
 from rota.model import AttemptRow, Failure, JobRow, State
 from rota.model.workers import row_of_claimed
-from rota.tasks.conversion import task_name
 from rota.tasks.current_job import CurrentJob, attempt_of
-from rota.tasks.outputs import Output
+from rota.tasks.declaration.conversion import task_name
+from rota.tasks.dependencies.outputs import Output
 
 _STATUSES = {
     State.SCHEDULED: TaskResultStatus.READY,

@@ -30,15 +30,15 @@ from rota.django.config import DJANGO_OPTIONS, TASK_OPTIONS
 from rota.django.framework import Task, task_backends
 from rota.django.results import RotaTaskResult
 from rota.errors import NotSupported
-from rota.rules.cron import Cron
-from rota.rules.intervals import Every
-from rota.rules.job_logs import LogMode
 from rota.rules.limits import ConcurrencyOption, RateOption
+from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL
 from rota.rules.options import Options, Parents, apply
+from rota.rules.schedules.cron import Cron
+from rota.rules.schedules.intervals import Every
 from rota.rules.settings import Keep, StrictSteps
-from rota.tasks.hooks import When
-from rota.tasks.map_results import AsyncMapResults, MapResults
+from rota.tasks.hooks.registry import When
+from rota.tasks.map.results import AsyncMapResults, MapResults
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Calls
 
 P = ParamSpec("P")
@@ -202,7 +202,7 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         return function
 
     def _as_rota_task(self) -> BoundTask[..., Any]:
-        """Implements `rota.tasks.conversion.ForeignTask`, with `_rota_name`."""
+        """Implements `rota.tasks.declaration.conversion.ForeignTask`, with `_rota_name`."""
         bound: BoundTask[..., Any] = self._rota_backend("has no Rota task behind this one").bind(self)
         return bound
 

@@ -18,10 +18,10 @@ from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
 from rota.execution.attempt_error import NO_ERROR, AttemptError
-from rota.execution.batch_call import BatchCall
+from rota.execution.batches.call import BatchCall
+from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spendable
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
-from rota.execution.rates import NO_UNITS, Reservation, Units, check_spendable
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
 from rota.execution.steps.legacy_resources import ResourceGuess
@@ -45,9 +45,9 @@ from rota.rules.outcomes import Raised
 from rota.rules.versions import is_newer, newer_job_outcome
 from rota.stores.base import Store, WorkflowStore
 from rota.tasks.events import Event, log_event, logged_job
-from rota.tasks.resource_scope import ResourceScope
+from rota.tasks.resources.scope import ResourceScope
+from rota.tasks.resources.work import Work
 from rota.tasks.task import Task
-from rota.tasks.work import Work
 
 if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer
@@ -623,7 +623,7 @@ class Attempt:
             return self.resource_scope
 
     def transaction_store(self) -> tuple[Store | None, Observer | None]:
-        """See `rota.tasks.work.Owner`."""
+        """See `rota.tasks.resources.work.Owner`."""
         client = self.task.client
         return None if client.app.eager else client.app.store, client.test_transactions
 

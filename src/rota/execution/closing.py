@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ResourceError
 from rota.execution.attempt import Attempt
-from rota.execution.batch_items import has_failed_item
+from rota.execution.batches.items import has_failed_item
 from rota.model.control import is_continue, is_wait
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from rota.execution.attempt import TIMED_OUT, Attempt
 from rota.execution.outcomes import conclude, not_started
 from rota.execution.perform import aperform
 from rota.model import Outcome
-from rota.tasks.environment import current, waiting_loops
+from rota.tasks.resources.environment import current, waiting_loops
 
 
 def perform_on_loop(attempt: Attempt, *, timed: bool = True, serve_thread: bool = False) -> Outcome:

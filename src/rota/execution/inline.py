@@ -18,13 +18,13 @@ from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution import starts
 from rota.execution.attempt import Attempt
-from rota.execution.batch_collector import Collector
+from rota.execution.batches.collector import Collector
 from rota.execution.coroutines import perform_on_loop
-from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
+from rota.execution.history.recorder import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hooks.after import AfterHooks, RestoreContext
 from rota.execution.hooks.relay import HookRelay
 from rota.execution.isolation.child import Child
-from rota.execution.limit_changes import PermitBackfill, requeue_held
+from rota.execution.limits.changes import PermitBackfill, requeue_held
 from rota.execution.logs.capture import capturing_prints
 from rota.execution.logs.saver import LogSaver, save_call, uses_logs
 from rota.execution.outcomes import fail_before_start
@@ -46,20 +46,20 @@ from rota.model import (
     Succeeded,
     WorkerRow,
 )
-from rota.rules.leases import INLINE_NAME
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
-from rota.rules.pauses import ALL_QUEUES, paused_tasks
+from rota.rules.queues.pauses import ALL_QUEUES, paused_tasks
 from rota.rules.retry import Polynomial
+from rota.rules.workers.leases import INLINE_NAME
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.transactions.scope import ConnectionScope
-from rota.tasks.declarations import kept_of_unknown, settle_retentions
+from rota.tasks.declaration.stored import kept_of_unknown, settle_retentions
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
-from rota.tasks.hooks import Hooks
-from rota.tasks.limits import LimitRegistry
-from rota.tasks.runtime import Runtime, caller_left
-from rota.tasks.schedules import ScheduleRegistry
-from rota.tasks.stored_schedules import StoredSchedules
+from rota.tasks.hooks.registry import Hooks
+from rota.tasks.limits.registry import LimitRegistry
+from rota.tasks.resources.runtime import Runtime, caller_left
+from rota.tasks.schedules.registry import ScheduleRegistry
+from rota.tasks.schedules.stored import StoredSchedules
 from rota.tasks.task import Task
 
 Tasks = Mapping[str, Task[..., Any, Any]]

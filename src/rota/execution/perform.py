@@ -19,11 +19,11 @@ from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost
 from rota.execution.attempt import Attempt
 from rota.execution.awaitables import check_awaited
-from rota.execution.batch_call import BatchCall
-from rota.execution.batch_items import arguments_of, check_results, settle_results
+from rota.execution.batches.call import BatchCall
+from rota.execution.batches.items import arguments_of, check_results, settle_results
 from rota.execution.closing import close_after_return, close_resources
+from rota.execution.dependencies import filled_arguments
 from rota.execution.hooks.before import acall_wrapped, call_wrapped
-from rota.execution.inputs import filled_arguments
 from rota.execution.outcomes import classify_error, conclude, refusal_to_begin
 from rota.execution.success import success_with
 from rota.model import (
@@ -35,7 +35,7 @@ from rota.model.control import JobControl, is_continue, is_wait, observers
 from rota.model.workflows import Continuation
 from rota.rules.outcomes import Raised
 from rota.tasks.current_job import CurrentJob, attempt_of, enter, running_job
-from rota.tasks.hooks import Hook
+from rota.tasks.hooks.registry import Hook
 
 if TYPE_CHECKING:
     from rota.execution import lost_exceptions

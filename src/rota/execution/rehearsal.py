@@ -15,7 +15,7 @@ from rota.execution.steps.unread import Unread
 from rota.model import Again, Claimed, Failed, Outcome
 from rota.model.control import Abandon, Retry, Suspend
 from rota.model.rehearsal import Finding, Verdict
-from rota.tasks.hooks import Hook, Hooks
+from rota.tasks.hooks.registry import Hook, Hooks
 from rota.tasks.task import Task
 
 _WORKER = "00000000-0000-0000-0000-000000000001"

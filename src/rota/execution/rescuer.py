@@ -6,12 +6,12 @@ from collections.abc import Callable
 
 from rota._utils.clock import Micros
 from rota.model import Filter, Reaped, State, WorkerRow
-from rota.rules import leases
+from rota.rules.workers import leases
 from rota.stores.base import Store
 
 
 class Rescuer:
-    """Watches the other workers' leases by the rules of `rota.rules.leases`. Only one thread may use it.
+    """Watches the other workers' leases by the rules of `rota.rules.workers.leases`. Only one thread may use it.
 
     A `short_lived` process waits for the rescue before it exits, so it gives no grace period to workers without jobs.
     """

@@ -11,7 +11,7 @@ from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
-from rota.rules.crashes import ALONE_AFTER, losses_of
+from rota.rules.retry.crashes import ALONE_AFTER, losses_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.tasks.task import Task

@@ -15,7 +15,7 @@ from rota.stores.sql.transactional import finish_steps
 
 
 class JobRecord:
-    """Implements `rota.tasks.work.Record`. `value` is what the task function has returned."""
+    """Implements `rota.tasks.resources.work.Record`. `value` is what the task function has returned."""
 
     def __init__(self, attempt: Attempt, value: Any) -> None:
         self._attempt = attempt

@@ -9,9 +9,9 @@ from contextlib import suppress
 from typing import Any, get_args, is_typeddict
 
 from rota.codec import Signature
-from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import OMIT, CellType
-from rota.codec.row_fields import Field, Record, field_named, fold, parameter_field, record_fields, record_of
+from rota.codec.cells.numbers import Numbers
+from rota.codec.cells.row_fields import Field, Record, field_named, fold, parameter_field, record_fields, record_of
+from rota.codec.cells.values import OMIT, CellType
 from rota.codec.text import one_line
 from rota.codec.values import brief
 from rota.errors import ArgumentsError

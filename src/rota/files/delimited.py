@@ -9,8 +9,8 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
-from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import OMIT, CellType, warn_once
+from rota.codec.cells.numbers import Numbers
+from rota.codec.cells.values import OMIT, CellType, warn_once
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
 from rota.files.columns import Target, best_target, listed

@@ -11,8 +11,8 @@ from typing import Any
 from msgspec import MsgspecError, Raw
 from msgspec.json import Decoder
 
-from rota.codec.cell_numbers import Numbers
-from rota.codec.cells import OMIT, CellType, warn_once
+from rota.codec.cells.numbers import Numbers
+from rota.codec.cells.values import OMIT, CellType, warn_once
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
 from rota.codec.values import brief
 from rota.errors import ArgumentsError

@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec import Struct
 
-from rota.codec.cells import Spelling
+from rota.codec.cells.values import Spelling
 from rota.rules.times import load_zone
 
 

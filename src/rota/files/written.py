@@ -7,11 +7,11 @@ from collections.abc import Collection, Container, Sequence
 from functools import lru_cache
 
 from rota.codec import Signature
-from rota.codec.row_fields import fold
+from rota.codec.cells.row_fields import fold
 from rota.errors import ArgumentsError
 from rota.files.columns import targets_of
 from rota.files.options import ReadOptions
-from rota.tasks.redaction import REDACTED, TOO_DEEP, Redactor
+from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor
 
 OUTCOME = ("status", "result", "error", "job_id")
 """The columns that `--wait` adds."""

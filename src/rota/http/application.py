@@ -28,7 +28,7 @@ from rota.http.poller import MAX_STREAMS, Poller
 from rota.http.problems import HttpError
 from rota.http.routes import ROUTES, View
 from rota.http.wsgi import Wsgi
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 log = logging.getLogger("rota.http")
 

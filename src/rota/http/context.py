@@ -23,7 +23,7 @@ from rota.http.scopes import as_shown, permits
 from rota.model import JobRow
 from rota.tasks.job import Job, not_found
 from rota.tasks.job_record import Record, job_record
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 log = logging.getLogger("rota.http")
 

@@ -19,7 +19,7 @@ from rota.app import Rota
 from rota.model import Edit, Filter, JobRow, NewJob, State, Transition
 from rota.model.batches import group_in
 from rota.model.context_facts import Fact
-from rota.rules.pending_requests import KEY_PREFIX, PENDING, is_pending
+from rota.rules.keys.pending_requests import KEY_PREFIX, PENDING, is_pending
 from rota.stores.fallback import extended, implements
 
 _RELEASE_GRACE = 2.0

@@ -33,11 +33,11 @@ from rota.http.problems import HttpError
 from rota.http.scopes import may_follow, owned, scoped_options, with_fixed_arguments
 from rota.model import JobRow, NewJob
 from rota.model.jobs import row_of_new
-from rota.rules.pending_requests import KEY_PREFIX
+from rota.rules.keys.pending_requests import KEY_PREFIX
 from rota.stores.fallback import extended, implements
 from rota.stores.shared.chunks import is_linked
 from rota.tasks.job import Job, not_found
-from rota.tasks.redaction import CELERY_ENVELOPE
+from rota.tasks.redaction.values import CELERY_ENVELOPE
 from rota.tasks.task import BoundTask, Task
 
 MAX_CALLS = 1_000

@@ -7,7 +7,7 @@ from msgspec import Raw
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
-from rota.admin.messages import check_message
+from rota.admin.messages.inbox import check_message
 from rota.codec.untyped import raw_json
 from rota.errors import ConfigError
 from rota.http.context import Context, respond

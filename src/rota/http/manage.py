@@ -19,7 +19,7 @@ from rota.errors import MoveRefused
 from rota.http.context import SOURCE, Context, respond
 from rota.http.scopes import owner_name, scoped_name
 from rota.model import Changed, JobRow, State, Transition
-from rota.rules.restarts import check_from_step
+from rota.rules.steps.restarts import check_from_step
 from rota.tasks.job import not_found, refusal_message
 
 log = logging.getLogger("rota.http")

@@ -17,7 +17,7 @@ from rota.app import Rota
 from rota.errors import ConfigError, StoreError
 from rota.http.problems import HttpError
 from rota.model import JobRow, State
-from rota.rules.steps import split_name
+from rota.rules.steps.names import split_name
 from rota.stores.fallback import extended
 from rota.tasks.job import not_found
 from rota.tasks.streams import StreamItem, StreamReader

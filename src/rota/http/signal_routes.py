@@ -9,8 +9,8 @@ from msgspec import Struct
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
-from rota.admin.messages import check_message
-from rota.admin.signal_checks import SignalCheck, check_signal, was_late
+from rota.admin.messages.inbox import check_message
+from rota.admin.messages.signal_checks import SignalCheck, check_signal, was_late
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused

@@ -11,7 +11,7 @@ from rota.codec.json_schema import COMPONENTS, Schema, Schemas, rewrite
 from rota.codec.schema import KEYWORD_ONLY, NAMED, POSITIONAL_ONLY, VARARGS, VARKW
 from rota.errors import ArgumentsError
 from rota.http.schemas import ANY, array, component, nullable, ref
-from rota.tasks.redaction import REDACTED, Redactor
+from rota.tasks.redaction.values import REDACTED, Redactor
 from rota.tasks.task import Task
 
 

@@ -8,8 +8,9 @@ from importlib.resources import files
 from types import ModuleType
 from typing import TYPE_CHECKING
 
+from rota.admin.several_stores import check_exists, read_each
 from rota.app import Rota
-from rota.app.named_stores import check_exists, checked_stores, read_each
+from rota.app.named_stores import checked_stores
 from rota.errors import ConfigError, DriverMissing, NotSupported, RotaError, StoreError
 from rota.metrics.snapshot import Snapshot, read_snapshot
 

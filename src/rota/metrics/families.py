@@ -11,12 +11,12 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from rota._utils.clock import SECOND
 from rota._utils.version import __version__
 from rota.admin import Activity, Histogram
+from rota.admin.health.problems.kinds import HANGS, JOB_PROBLEMS, NAMES, ProblemKind, Severity
 from rota.metrics.load import MAX_NAMES, Load, queue_loads, task_loads
 from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
-from rota.rules.health import HANGS, JOB_PROBLEMS, NAMES, ProblemKind, Severity
-from rota.rules.history import OTHER
-from rota.rules.pauses import is_queue_paused
+from rota.rules.history.rollup import OTHER
+from rota.rules.queues.pauses import is_queue_paused
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
 

@@ -12,7 +12,7 @@ from rota._utils.clock import Micros
 from rota.metrics.snapshot import Snapshot
 from rota.model import State
 from rota.model.queries import UnfinishedCount
-from rota.rules.pauses import ALL_QUEUES, is_queue_paused, last_resume, pause_name
+from rota.rules.queues.pauses import ALL_QUEUES, is_queue_paused, last_resume, pause_name
 
 MAX_NAMES = 500
 """The most queues, and the most pairs of queue and task, that get series of their own."""

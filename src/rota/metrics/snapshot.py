@@ -8,16 +8,18 @@ from collections.abc import Sequence
 from msgspec import Struct
 
 from rota._utils.clock import Micros
-from rota.admin import Total, health
+from rota.admin import Total
 from rota.admin.counts import unfinished_counts
+from rota.admin.health import check as health
+from rota.admin.health.problems.kinds import Problem
+from rota.admin.health.problems.schedules import current_schedules
+from rota.admin.health.wait_limits import WaitLimits
+from rota.admin.messages.signal_waits import Waits, WaitSummary, summarize
 from rota.admin.queues import active_pauses, task_pauses
-from rota.admin.signal_waits import Waits, WaitSummary, summarize
 from rota.app import Rota
 from rota.model import ScheduleRow, State, WorkerRow
 from rota.model.queries import UnfinishedCount
-from rota.rules.health import Problem
-from rota.rules.schedules import overdue
-from rota.rules.wait_limits import WaitLimits
+from rota.rules.schedules.runs import overdue
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times
@@ -58,7 +60,7 @@ def read_snapshot(app: Rota) -> Snapshot:
     workers = [worker for worker in store.workers() if worker.lease_until > now and not worker.crashed]
     entries = {} if app.schedule_registry is None else app.schedule_registry.entries
     schedules = [row for row in stored_schedules if (row.task, row.name) in entries or not _removed(app, row, workers, now)]
-    current = health.current_schedules(store, schedules, app.schedule_registry, workers, now)
+    current = current_schedules(store, schedules, app.schedule_registry, workers, now)
     return Snapshot(
         now=now,
         declared=[(task.options.queue, task.name) for task in app.tasks.values()],

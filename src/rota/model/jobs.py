@@ -124,7 +124,7 @@ class ScheduleRow(Struct, frozen=True):
     missed: int = 0
     """The number of scheduled runs missed because no worker was running."""
     runs: str = ""
-    """The times and job ids of the last runs, in the form of `rota.rules.schedules.with_run`. A custom store may drop it."""
+    """The times and job ids of the last runs, as `rules.schedules.runs.with_run` has them. A custom store may drop it."""
 
     @property
     def paused(self) -> bool:

@@ -46,7 +46,7 @@ class Reserved(Struct, frozen=True):
     now: Micros
     """When they were reserved."""
     intervals: Mapping[str, Micros]
-    """The interval of each rate limit by name, with overrides applied; see `rota.rules.admission.intervals`."""
+    """The interval of each rate limit by name, with overrides applied; see `rota.rules.limits.admission.intervals`."""
     key_intervals: Mapping[tuple[str, str], Micros] = {}
     """The same for the partitions whose key has a size of its own."""
 
@@ -56,9 +56,9 @@ class KeySize(Struct, frozen=True, array_like=True):
 
     name: str
     key: str
-    """As `rota.rules.keys.sized_key` returns it."""
+    """As `rota.rules.limits.key_text.sized_key` returns it."""
     size: str | None
-    """In the notation of `rota.rules.limit_sizes`. `None` clears it."""
+    """In the notation of `rota.rules.limits.sizes`. `None` clears it."""
 
 
 class Charge(Struct, frozen=True, array_like=True):

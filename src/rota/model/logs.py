@@ -15,4 +15,4 @@ class LogRow(Struct, frozen=True, array_like=True, gc=False):
     claim: int
     attempt: int
     data: str
-    """The lines, in the form of `rota.rules.job_logs`. It is opaque to stores."""
+    """The lines, in the form of `rota.rules.logs`. It is opaque to stores."""

@@ -19,7 +19,7 @@ class StoredSchedule(Struct, frozen=True):
 
     state: ScheduleRow
     job: NewJob
-    """Each run gives it an id and a due time. Until then, its id is that of `rota.rules.legacy_schedules`."""
+    """Each run gives it an id and a due time. Until then, its id is that of `rota.rules.schedules.legacy`."""
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""

@@ -149,7 +149,7 @@ class ResourceUsage(Struct, frozen=True):
 
 
 class Rotation(Struct):
-    """How a worker takes turns, and whose turn it is; see `rota.rules.turns`. `admit` updates it in place."""
+    """How a worker takes turns, and whose turn it is; see `rota.rules.limits.turns`. `admit` updates it in place."""
 
     by_key: bool = False
     """Whether fairness keys take turns."""
@@ -183,7 +183,7 @@ class ClaimRequest(Struct, frozen=True):
     ample: FastClaim | None = None
     """Workers never set this. The built-in stores claim nothing if it is set."""
     handover: Handover | None = None
-    """Claim only held jobs, which take the permits that this request's completions free. See `rota.rules.handover`.
+    """Claim only held jobs, which take the permits that this request's completions free. See `rota.rules.limits.handover`.
 
     Sent only on a channel whose `hands_over` is true.
     """
@@ -249,7 +249,7 @@ class Claimed(Struct, frozen=True, gc=False):
     fair: str | None = None
     """The fairness key."""
     losses: int = 0
-    """How many of its attempts were lost with their worker, if the store counts them. See `rota.rules.crashes`."""
+    """How many of its attempts were lost with their worker, if the store counts them. See `rota.rules.retry.crashes`."""
     version: int | None = None
     """As in `JobRow`."""
     spared: int | None = None

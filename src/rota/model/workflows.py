@@ -34,7 +34,7 @@ class Link(Struct, frozen=True, gc=False):
 
     - Under the name `AFTER`, links 1 and up are `NewJob.after` in order, and link 0 is the job's predecessor in its sequence.
     - Under any other name, link 0 is a step, which has no parent, and links 1 and up are the jobs that the step enqueued.
-    - A link from 1 up without a parent is a signal, or an item of a stream. `rota.rules.steps` has the tags of their names.
+    - A link from 1 up without a parent is a signal, or an item of a stream. `rota.rules.steps.names` has their tags.
     """
 
     job: str

@@ -10,7 +10,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.model import Again, Cancelled, Cause, Claimed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.model.batches import group_in
 from rota.model.control import Retry
-from rota.rules.crashes import ALONE_AFTER, losses_of
+from rota.rules.retry.crashes import ALONE_AFTER, losses_of
 
 MAX_SIZE = 10_000
 """The most items in a call. An enqueue counts that many, and one request stores their outcomes."""

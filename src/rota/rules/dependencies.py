@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, Link, State
-from rota.rules.steps import ERROR, GATHER, INBOX, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
+from rota.rules.steps.names import ERROR, GATHER, INBOX, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""

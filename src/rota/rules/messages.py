@@ -16,7 +16,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError, JobNotFound, MoveRefused
 from rota.model import NewJob, State
 from rota.rules.options import check_name
-from rota.rules.steps import ENVELOPE, INBOX, POSTED, split_name, stored_name
+from rota.rules.steps.names import ENVELOPE, INBOX, POSTED, split_name, stored_name
 
 MESSAGE = "message"
 """The field that the saved value of a wait has if it is for a message."""

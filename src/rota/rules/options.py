@@ -16,7 +16,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob
 from rota.model.context_facts import METADATA, TIMEOUT
-from rota.rules.keys import KEY_TYPES, fair_text
+from rota.rules.limits.key_text import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
 
 NAME_LIMIT = 200

@@ -15,7 +15,7 @@ from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model import FINAL, NEVER, State
 from rota.model.admin import Retention
-from rota.rules.job_logs import LogMode, check_mode
+from rota.rules.logs import LogMode, check_mode
 
 DAY = 86_400.0
 SHORTEST_LEASE: Micros = SECOND // 2

@@ -9,11 +9,11 @@ from rota._utils.clock import Clock, Micros
 from rota.rules.settings import Settings
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
-from rota.tasks.hooks import Hook, Hooks
-from rota.tasks.limits import LimitRegistry
+from rota.tasks.hooks.registry import Hook, Hooks
+from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.runtime import Runtime
-from rota.tasks.schedules import Entry, ScheduleRegistry
+from rota.tasks.resources.runtime import Runtime
+from rota.tasks.schedules.registry import Entry, ScheduleRegistry
 from rota.tasks.task import Task
 
 

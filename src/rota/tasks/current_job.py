@@ -20,8 +20,8 @@ from rota.model.context_facts import METADATA, SCHEDULE
 from rota.rules.limits import is_units
 from rota.rules.options import MAX_INT32
 from rota.stores.base import WorkflowStore
-from rota.tasks.saved_steps import Step, read_steps
-from rota.tasks.steps import StepMethods, StepRunner
+from rota.tasks.steps.methods import StepMethods, StepRunner
+from rota.tasks.steps.saved import Step, read_steps
 
 _MAX_PROGRESS = 1e300
 _MAX_NOTE_LENGTH = 500

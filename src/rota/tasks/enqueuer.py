@@ -9,16 +9,16 @@ from rota._utils.clock import Duration, Micros
 from rota.codec import Signature
 from rota.model import Completion, JobRow, Link, NewJob, State
 from rota.rules.options import Options
-from rota.rules.schedules import Timing
+from rota.rules.schedules.runs import Timing
 from rota.rules.settings import Settings
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.lazy import LazyStore
-from rota.tasks.hooks import AnyHook, Hooks, When
+from rota.tasks.dependencies.parents import Parent
+from rota.tasks.hooks.registry import AnyHook, Hooks, When
 from rota.tasks.job import Job
-from rota.tasks.parents import Parent
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.runtime import Runtime
-from rota.tasks.steps import StepScope
+from rota.tasks.resources.runtime import Runtime
+from rota.tasks.steps.methods import StepScope
 
 if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer

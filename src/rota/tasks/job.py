@@ -18,22 +18,22 @@ from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError, JobFailed, JobNotFound, MoveRefused, ResultNotKept, WaitTimeout
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.model.logs import LogRow
-from rota.rules.job_logs import LogLine, lines_of
+from rota.rules.logs import LogLine, lines_of
 from rota.rules.options import UserConnection, check_flag, edit_of
 from rota.stores.base import WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
-from rota.tasks.outputs import Output
-from rota.tasks.saved_steps import Step, read_steps
+from rota.tasks.dependencies.outputs import Output
+from rota.tasks.steps.saved import Step, read_steps
 from rota.tasks.streams import StreamItem, StreamReader
 
 if TYPE_CHECKING:
     from rota.rules import explain as explanations
-    from rota.rules import restarts
+    from rota.rules.steps import restarts
     from rota.tasks import job_record
 else:
     explanations = LazyModule("rota.rules.explain")
-    restarts = LazyModule("rota.rules.restarts")
+    restarts = LazyModule("rota.rules.steps.restarts")
     job_record = LazyModule("rota.tasks.job_record")
 
 R_co = TypeVar("R_co", covariant=True)

@@ -9,7 +9,7 @@ from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.codec.pending import readable_payload
 from rota.codec.typed_json import is_too_deep
 from rota.model import JobRow
-from rota.tasks.redaction import CELERY_ENVELOPE, REDACTED
+from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED
 
 Record = dict[str, Any]
 _MAX_DEPTH = 700

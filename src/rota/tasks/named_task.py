@@ -12,12 +12,12 @@ from rota._utils.ids import new_id
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
 from rota.model import NewJob
-from rota.rules.cron import Cron
-from rota.rules.intervals import Every
 from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import Options, UserConnection, apply, check_name, new_job
-from rota.rules.schedules import timing_of
-from rota.tasks.calls import by_name, job_with_outputs
+from rota.rules.schedules.cron import Cron
+from rota.rules.schedules.intervals import Every
+from rota.rules.schedules.runs import timing_of
+from rota.tasks.dependencies.calls import by_name, job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
 from rota.tasks.store_boundary import checked_after

@@ -11,14 +11,14 @@ from inspect import Parameter
 from typing import Any
 
 from rota.codec import Signature
-from rota.codec.cell_numbers import Numbers
-from rota.codec.cell_objects import is_missing
-from rota.codec.cells import OMIT, CellType, Spelling
-from rota.codec.row_fields import Field, Record, field_named, parameter_field, record_of
+from rota.codec.cells.numbers import Numbers
+from rota.codec.cells.objects import is_missing
+from rota.codec.cells.row_fields import Field, Record, field_named, parameter_field, record_of
+from rota.codec.cells.values import OMIT, CellType, Spelling
 from rota.codec.values import brief, is_model
 from rota.errors import ArgumentsError
 from rota.model import NewJob
-from rota.tasks.calls import by_name
+from rota.tasks.dependencies.calls import by_name
 
 log = logging.getLogger("rota")
 

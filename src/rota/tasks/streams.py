@@ -12,7 +12,7 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, ResultError
 from rota.model import Link
 from rota.rules.options import MAX_INT32, check_name
-from rota.rules.steps import STREAM, stored_name
+from rota.rules.steps.names import STREAM, stored_name
 from rota.stores.base import WorkflowStore
 
 T = TypeVar("T")

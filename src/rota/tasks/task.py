@@ -32,34 +32,35 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError
 from rota.model import NEVER, NewJob, State, TaskRow
 from rota.model.admin import Retention
-from rota.rules.cron import Cron
-from rota.rules.intervals import Every
-from rota.rules.job_logs import LogMode
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
+from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
-from rota.rules.schedules import timing_of
+from rota.rules.schedules.cron import Cron
+from rota.rules.schedules.intervals import Every
+from rota.rules.schedules.runs import timing_of
 from rota.rules.settings import Keep, StrictSteps
 from rota.stores.transactions import check_known
-from rota.tasks.calls import job_with_outputs
-from rota.tasks.decorators import Decorated, as_called, entry_point
+from rota.tasks.declaration.decorators import Decorated, as_called, entry_point
+from rota.tasks.declaration.methods import Method, is_instance_of_owner, is_unbound_method, method_error
+from rota.tasks.declaration.names import named_function
+from rota.tasks.declaration.origin import current_origin, is_run_time
+from rota.tasks.dependencies.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
-from rota.tasks.fairness import FairKey
-from rota.tasks.hooks import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
+from rota.tasks.hooks.registry import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job, of_task
-from rota.tasks.map_results import AsyncMapResults, MapResults
-from rota.tasks.methods import Method, is_instance_of_owner, is_unbound_method, method_error
-from rota.tasks.names import named_function
-from rota.tasks.origin import current_origin, is_run_time
+from rota.tasks.limits.fairness import FairKey
+from rota.tasks.map.results import AsyncMapResults, MapResults
 from rota.tasks.soft_timeout import with_soft_timeout
 from rota.tasks.store_boundary import checked_after
 
 if TYPE_CHECKING:
     from rota.model.batches import Batching
-    from rota.tasks import mapping, row_calls
+    from rota.tasks import row_calls
+    from rota.tasks.map import run as mapping
 else:
-    mapping = LazyModule("rota.tasks.mapping")
+    mapping = LazyModule("rota.tasks.map.run")
     row_calls = LazyModule("rota.tasks.row_calls")
 
 log = logging.getLogger("rota")

@@ -18,10 +18,10 @@ from rota.model import Claimed
 from rota.model.control import Continue
 from rota.model.jobs import Progress
 from rota.rules.messages import check_any_names
-from rota.rules.step_attempts import is_for_job, next_delay
+from rota.rules.steps.attempts import is_for_job, next_delay
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
-from rota.tasks.steps import StepOptions
+from rota.tasks.steps.methods import StepOptions
 
 
 @contextmanager

@@ -12,9 +12,9 @@ from typing import Any
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.rules.limit_partitions import Partition, costs_of, partitions_of
-from rota.rules.limit_sizes import Concurrency, Rate, Size, read_size
 from rota.rules.limits import Declared, Limit, effective_sizes, limits_of
+from rota.rules.limits.partitions import Partition, costs_of, partitions_of
+from rota.rules.limits.sizes import Concurrency, Rate, Size, read_size
 
 MINUTE, HOUR, DAY = 60 * SECOND, 3_600 * SECOND, 86_400 * SECOND
 

@@ -36,9 +36,9 @@ from rota.model import (
     Transition,
     WorkerRow,
 )
-from rota.rules.admission import Usage, opens_at
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency, Size, read_size
+from rota.rules.limits.admission import Usage, opens_at
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, Size, read_size
 from rota.stores.base import Store
 from rota.testing.limit_strategies import DEPLOYMENTS, OVERRIDES, TASKS, jobs, outcomes
 from rota.testing.strategies import ALL, BROKEN, LEASE, QUEUES, START, machine_settings, picks

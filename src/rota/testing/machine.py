@@ -31,7 +31,7 @@ from rota.model import (
     Transition,
     WorkerRow,
 )
-from rota.rules.crashes import SUSPECT_AFTER
+from rota.rules.retry.crashes import SUSPECT_AFTER
 from rota.stores.base import Store
 from rota.testing.store_model import Job, StoreModel
 from rota.testing.strategies import (

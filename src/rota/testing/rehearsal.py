@@ -5,7 +5,7 @@ from __future__ import annotations
 from rota.app import Rota, rehearsal
 from rota.app.app import TaskOrName
 from rota.model.rehearsal import RehearsedJob
-from rota.tasks.conversion import task_name
+from rota.tasks.declaration.conversion import task_name
 
 __all__ = ["RehearsedJob", "rehearse"]
 

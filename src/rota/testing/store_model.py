@@ -29,7 +29,7 @@ from rota.model import (
     Succeeded,
     Transition,
 )
-from rota.rules.crashes import SUSPECT_AFTER
+from rota.rules.retry.crashes import SUSPECT_AFTER
 
 
 @dataclass

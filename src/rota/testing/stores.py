@@ -16,7 +16,7 @@ from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError
 from rota.execution.host import Host
 from rota.execution.inline import LEASE
-from rota.execution.limit_changes import requeue_held
+from rota.execution.limits.changes import requeue_held
 from rota.model import FINAL, Filter, LimitRow, ScheduleRecords, State, Transition, WorkerRow
 from rota.rules.settings import Settings
 from rota.stores import Store, open_store

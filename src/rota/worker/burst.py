@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 from rota._utils.clock import Micros, monotonic
 from rota.admin.counts import unfinished_counts
 from rota.model import Promoted, State
-from rota.rules.pauses import is_queue_paused
+from rota.rules.queues.pauses import is_queue_paused
 from rota.stores.base import Store
 
 log = logging.getLogger("rota")

@@ -15,20 +15,20 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, monotonic
 from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
-from rota.execution import limit_changes
 from rota.execution.attempt import CANCELLED, Attempt
-from rota.execution.history import HistoryRecorder
+from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.hooks.relay import HookRelay
-from rota.execution.limit_changes import PermitBackfill, StaleHolds
+from rota.execution.limits import changes as limit_changes
+from rota.execution.limits.changes import PermitBackfill, StaleHolds
 from rota.execution.rescuer import Rescuer
 from rota.model import HeartbeatResult, Report
-from rota.rules.leases import retry_interval
+from rota.rules.workers.leases import retry_interval
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.shared.url import scheme_of
 from rota.tasks import events
 from rota.tasks.app_protocol import App
-from rota.tasks.declarations import declare
+from rota.tasks.declaration.stored import declare
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
 from rota.worker.dispatch.transactional import is_finished

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 import threading
 
-from rota.execution.history import FLUSH_INTERVAL, HistoryRecorder
+from rota.execution.history.recorder import FLUSH_INTERVAL, HistoryRecorder
 from rota.worker.usage import UsageMeter
 
 _STOP_TIMEOUT = 3.0

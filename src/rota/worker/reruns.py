@@ -10,8 +10,8 @@ from typing import Any
 
 from rota.errors import RotaError
 from rota.tasks.app_protocol import App
-from rota.tasks.origin import declaration_watchers
-from rota.tasks.resources import Resource
+from rota.tasks.declaration.origin import declaration_watchers
+from rota.tasks.resources.resource import Resource
 from rota.tasks.store_boundary import two_stores
 from rota.tasks.task import Task
 

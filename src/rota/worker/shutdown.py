@@ -13,7 +13,7 @@ from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
 from rota.model import Released
 from rota.worker import primitives
-from rota.worker.permit_keeper import release_kept_permits
+from rota.worker.dispatch.limits.permit_keeper import release_kept_permits
 from rota.worker.slots import Slots
 
 _INTERRUPT_GRACE = 1.0

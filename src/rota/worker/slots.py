@@ -11,10 +11,10 @@ from rota._utils.clock import monotonic
 from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt, begin_waiting
-from rota.execution.batch_call import BatchCall
+from rota.execution.batches.call import BatchCall
 from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Succeeded
 from rota.rules.batches import LEFT_OUT
-from rota.rules.pacing import RecordWaits
+from rota.rules.limits.pacing import RecordWaits
 from rota.worker.claim_numbers import REPEATED, ClaimNumbers
 from rota.worker.starts import StartRecorder
 
@@ -64,7 +64,7 @@ class Slots:
         self.outliving: set[Attempt] = set()
         """Attempts that were ended by `cut_off` and whose task function has not returned."""
         self.still_claimed: list[Attempt] = []
-        """Ended attempts that stay claimed after a forced stop. See `rota.worker.permit_keeper`."""
+        """Ended attempts that stay claimed after a forced stop. See `rota.worker.dispatch.limits.permit_keeper`."""
         self._record_waits: defaultdict[str, RecordWaits] = defaultdict(RecordWaits)
         """By task name, because only some tasks wait for the disk or for a busy event loop."""
         self._numbers = ClaimNumbers(lambda: [attempt.job.id for attempt in self._holding()])

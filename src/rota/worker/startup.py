@@ -15,15 +15,15 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.codec import message_of
 from rota.errors import ConfigError, StoreSealed, StoreUnavailable
-from rota.execution.limit_changes import PermitBackfill, StaleHolds
+from rota.execution.limits.changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
 from rota.stores.base import Store, WorkerChannel
 from rota.stores.base.gates import AT_MOST_ONCE
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
-from rota.tasks.declarations import declare
+from rota.tasks.declaration.stored import declare
 from rota.worker.backoff import Backoff
-from rota.worker.permit_keeper import PermitKeeper
+from rota.worker.dispatch.limits.permit_keeper import PermitKeeper
 from rota.worker.registration import Registration
 from rota.worker.slots import Slots
 

@@ -35,13 +35,13 @@ from rota.execution.versions import task_versions
 from rota.model import Rotation, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.rules.options import MAX_INT32
-from rota.rules.queue_choice import DEFAULT_SLOTS, QueuesOption, SlotsOption, choose_queues, choose_slots
+from rota.rules.queues.choice import DEFAULT_SLOTS, QueuesOption, SlotsOption, choose_queues, choose_slots
 from rota.rules.settings import check_lease
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
-from rota.tasks.environment import Environment
+from rota.tasks.resources.environment import Environment
 from rota.tasks.task import Task
 from rota.worker import primitives
 from rota.worker.burst import CHECK_INTERVAL, Burst
@@ -54,11 +54,11 @@ from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
 from rota.worker.outcome_watch import OutcomeWatch
-from rota.worker.pruner import Pruner
 from rota.worker.registration import Registration
 from rota.worker.reruns import RerunGuard
+from rota.worker.retention import Pruner
 from rota.worker.runners.threads import Threads
-from rota.worker.scheduler import Scheduler
+from rota.worker.schedules import Scheduler
 from rota.worker.slots import Slots
 from rota.worker.startup import declared_queues, join_store, leave_store, log_startup
 from rota.worker.watchdog import ShutdownWatchdog

@@ -14,10 +14,10 @@ import psycopg
 import pytest
 
 from rota import Rota, State, StoreError
+from rota.admin.health.problems.kinds import Problem, ProblemKind
 from rota.admin.transfer import Stage, move
 from rota.model import Filter
 from rota.rules.explain import Explanation
-from rota.rules.health import Problem, ProblemKind
 from rota.stores.postgres import transfer_lock
 from rota.worker import Worker
 from support.stores import ready_database

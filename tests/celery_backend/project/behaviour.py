@@ -32,7 +32,7 @@ from rota.admin.arguments import can_enqueue
 from rota.celery import beat, checks, features, transfer
 from rota.celery.runner import Runner
 from rota.celery.values import values_at
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 ROTA = (sys.executable, "-m", "rota", "celery")
 

@@ -11,7 +11,7 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model import ClaimRequest
-from rota.rules.replay import read_replay_state
+from rota.rules.steps.replay import read_replay_state
 from rota.testing.contract.helpers import join
 
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rota import current_job
 from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.steps.run import Call
-from rota.rules.replay import ended
+from rota.rules.steps.replay import ended
 from rota.tasks.current_job import attempt_of
 
 

@@ -11,8 +11,8 @@ from rota.execution.steps.run import Run
 from rota.execution.steps.streams import Streams, StreamWriter
 from rota.model import SUCCEEDED, Again, ClaimRequest, Failure, Released
 from rota.model.control import Halt
-from rota.rules.replay import Mark
-from rota.rules.steps import ERROR, SEEN, SIGNAL, stored_name
+from rota.rules.steps.names import ERROR, SEEN, SIGNAL, stored_name
+from rota.rules.steps.replay import Mark
 from rota.testing.contract.helpers import finish
 from support.workers import eventually
 

@@ -22,7 +22,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
 
 from rota import Rota, current_job
-from rota.admin.waits import marks_of
+from rota.admin.steps.waits import marks_of
 from rota.testing import rehearse
 from support.patience import PATIENCE
 from support.stores import kinds, ready_database

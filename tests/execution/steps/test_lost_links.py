@@ -9,7 +9,7 @@ import pytest
 from rota import ResultError, Rota, current_job
 from rota.execution.attempt import DIVERGED_REASON
 from rota.model import Link, State
-from rota.rules.steps import STREAM, stored_name
+from rota.rules.steps.names import STREAM, stored_name
 from rota.stores import open_store
 from rota.stores.lazy import LazyStore
 from rota.testing.contract.helpers import join, running

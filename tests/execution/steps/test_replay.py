@@ -7,7 +7,7 @@ import pytest
 from rota import current_job
 from rota.execution.attempt import SHUTDOWN
 from rota.model.control import Suspend
-from rota.rules.replay import TOP, began
+from rota.rules.steps.replay import TOP, began
 
 pytestmark = pytest.mark.usefixtures("stopwatch")
 

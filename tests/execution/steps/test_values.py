@@ -4,8 +4,8 @@ import pytest
 
 from rota.codec import Signature
 from rota.execution.steps.values import NewStep
-from rota.rules.replay import Mark, ended
-from rota.rules.steps import split_name
+from rota.rules.steps.names import split_name
+from rota.rules.steps.replay import Mark, ended
 
 
 def new_step(run, call):

@@ -15,7 +15,7 @@ from rota.execution.steps.run import Run
 from rota.model.control import Suspend
 from rota.model.workflows import Appended
 from rota.rules.outcomes import Interrupted, Raised
-from rota.rules.steps import SEEN, stored_name
+from rota.rules.steps.names import SEEN, stored_name
 from rota.tasks.current_job import attempt_of
 from rota.testing import replay_after_each_step
 

@@ -6,7 +6,7 @@ from rota import Limit, State, StoreUnavailable
 from rota._utils.clock import SECOND, monotonic
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
-from rota.execution.rates import Reservation
+from rota.execution.limits.rates import Reservation
 from rota.model import SUCCEEDED, Again, ClaimRequest, Cooldown, Failed, Failure, Released, Settled, Succeeded
 
 FAILED = Failed(Failure("OSError", "no"))

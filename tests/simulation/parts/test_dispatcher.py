@@ -9,7 +9,7 @@ from rota import Limit, State
 from rota.errors import SchemaMismatch, StoreSealed
 from rota.execution.attempt import LOST
 from rota.model import SUCCEEDED, ClaimRequest, Failed, Failure, Settled
-from rota.rules.limit_sizes import Concurrency
+from rota.rules.limits.sizes import Concurrency
 from rota.worker.dispatch.dispatcher import Dispatcher
 from simulation.network import Channel
 from simulation.world import LEASE

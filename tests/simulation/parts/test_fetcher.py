@@ -4,7 +4,7 @@ import pytest
 
 from rota import Limit
 from rota.model import SUCCEEDED, AdmissionResult, Completion, Handover, Released
-from rota.rules.prefetch import MAX_WAIT_SECONDS
+from rota.rules.workers.prefetch import MAX_WAIT_SECONDS
 from rota.worker.dispatch.fetcher import PendingRequest
 
 TERMS = Handover((), {})

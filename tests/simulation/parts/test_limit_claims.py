@@ -7,12 +7,12 @@ import pytest
 from rota import Limit
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
-from rota.execution.rates import Reservation
+from rota.execution.limits.rates import Reservation
 from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Reserved
 from rota.worker.dispatch.fetcher import PendingRequest
-from rota.worker.dispatch.limit_claims import LimitClaims
-from rota.worker.dispatch.limit_prefetch import PrefetchCheck
-from rota.worker.dispatch.pacer import Pacer
+from rota.worker.dispatch.limits.claims import LimitClaims
+from rota.worker.dispatch.limits.pacer import Pacer
+from rota.worker.dispatch.limits.prefetch import PrefetchCheck
 
 PERMIT = (("concurrency of task", ""),)
 CHANNEL = SimpleNamespace(hands_over=True)

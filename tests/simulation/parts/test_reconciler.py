@@ -6,7 +6,7 @@ from rota import State
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, Attempt
 from rota.model import SUCCEEDED
-from rota.worker.batch_filler import BatchFiller
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.reconciler import Reconciler
 
 

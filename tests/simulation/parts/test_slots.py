@@ -4,7 +4,7 @@ import pytest
 
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, MISSED, Attempt
-from rota.execution.rates import Reservation
+from rota.execution.limits.rates import Reservation
 from rota.model import SUCCEEDED, Failed, Failure, Released
 from simulation.world import LEASE
 

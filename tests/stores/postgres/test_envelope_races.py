@@ -6,10 +6,10 @@ from threading import Event
 import pytest
 
 from rota.model import Succeeded
-from rota.stores.sql import envelopes as sql_envelopes
-from rota.testing.contract import envelopes
+from rota.stores.sql.messages import envelopes as sql_envelopes
 from rota.testing.contract.helpers import NOW, claim, finish, join
-from rota.testing.contract.messages import take, unread
+from rota.testing.contract.messages import envelopes
+from rota.testing.contract.messages.inbox import take, unread
 from support.patience import PATIENCE
 from support.stores import only_full
 

@@ -11,7 +11,7 @@ from rota.admin import limit_jobs
 from rota.model import Claimed
 from rota.stores.base import Store
 from rota.testing.contract.helpers import LEASE, NOW, claim, put, running
-from rota.testing.contract.limit_helpers import MAIL, admit_all, job, join_worker, mail, running_and_held
+from rota.testing.contract.limits.helpers import MAIL, admit_all, job, join_worker, mail, running_and_held
 from support.postgres_servers import PostgresServer
 from support.postgres_tables import table
 

@@ -22,7 +22,7 @@ from rota.stores.postgres.ranges import Range, coalesce
 from rota.stores.sql.rows import MERGE_FROM
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import join, new
-from rota.testing.contract.limit_helpers import MAIL, mail
+from rota.testing.contract.limits.helpers import MAIL, mail
 from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually, working

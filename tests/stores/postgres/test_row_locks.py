@@ -15,6 +15,7 @@ from psycopg.sql import SQL, Identifier
 from rota.model import ClaimRequest, Completion, Handover, HistoryRow, Report, Rotation, State, Succeeded, Transition
 from rota.testing.contract.batches import _item, _take
 from rota.testing.contract.channel_helpers import next_result, open_channel
+from rota.testing.contract.dependencies.helpers import after, is_waiting, run_all
 from rota.testing.contract.helpers import (
     LEASE,
     MINUTE,
@@ -31,9 +32,8 @@ from rota.testing.contract.helpers import (
     row,
     running,
 )
-from rota.testing.contract.limit_helpers import MAIL, NONE, ONE, admit_all, completion_of, job, join_worker, mail, succeed
+from rota.testing.contract.limits.helpers import MAIL, NONE, ONE, admit_all, completion_of, job, join_worker, mail, succeed
 from rota.testing.contract.schedules import _run, _save, _stored
-from rota.testing.contract.workflow_helpers import after, is_waiting, run_all
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

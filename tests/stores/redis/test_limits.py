@@ -9,12 +9,12 @@ from redis import Redis
 
 from rota._utils.clock import SECOND
 from rota.model import ClaimRequest, State, Transition
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency, Size
 from rota.rules.limits import Limit
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, Size
 from rota.stores.base import Store
 from rota.testing.contract.helpers import MINUTE, NOW, change, ids, put
-from rota.testing.contract.limit_helpers import (
+from rota.testing.contract.limits.helpers import (
     MAIL,
     ONE,
     admit,

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from rota.stores import redis as package
-from rota.stores.redis.script_loader import _guards, script
+from rota.stores.redis.script_loader import _guards, script, script_files
 from support.redis_servers import RedisServer, serving
 
-FOLDER = Path(package.__file__).parent / "scripts"
-NAMES = sorted(path.stem for path in FOLDER.glob("*.lua"))
+FILES = script_files()
+NAMES = sorted(FILES)
 GIVEN = frozenset({"KEYS", "ARGV", "ipairs", "next", "pairs", "tonumber", "type", "select", "unpack"})
 """What Lua and the server bring, of what is not named behind a dot or a colon."""
 WORDS = frozenset({"function", "and", "or", "not", "if", "return", "in", "while"})
@@ -57,7 +55,7 @@ def test_scripts_stay_far_below_the_limit_of_200_local_variables() -> None:
         assert len(re.findall(r"\w+", " ".join(lines))) <= 160, name
 
 
-@pytest.mark.parametrize("name", [name for name in NAMES if "\n-- stage: " in (FOLDER / f"{name}.lua").read_text()])
+@pytest.mark.parametrize("name", [name for name in NAMES if "\n-- stage: " in FILES[name].read_text()])
 def test_a_script_with_stages_defines_each_name_once(name: str) -> None:
     """A later stage's prelude would otherwise see the script's own variable."""
     lines = re.findall(r"^local (?:function )?([\w, ]+)", script(name).text.decode(), re.MULTILINE)

@@ -252,7 +252,7 @@ def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(store: S
         return request(connection, payload, extra_timeout)
 
     monkeypatch.setattr(Connection, "request", hurry_the_commit)
-    monkeypatch.setattr("rota.stores.redis.insert.SECONDS_PER_JOB", 0.01)
+    monkeypatch.setattr("rota.stores.redis.jobs.insert.SECONDS_PER_JOB", 0.01)
     assert len(store.insert(new() for _ in range(5_000))) == 5_000
     assert hurried
 

@@ -7,8 +7,8 @@ import pytest
 from rota.model import State, Succeeded, Transition, Waiting
 from rota.stores import open_store
 from rota.stores.redis.records import compact_id
+from rota.testing.contract.dependencies.helpers import after, parked, run_all, settle
 from rota.testing.contract.helpers import NOW, change, finish, join, new, queued, row, running, state
-from rota.testing.contract.workflow_helpers import after, parked, run_all, settle
 
 
 @pytest.fixture

@@ -10,11 +10,11 @@ import psycopg
 import pytest
 from psycopg import sql
 
-from rota.rules.limit_sizes import Concurrency
 from rota.rules.limits import Limit
+from rota.rules.limits.sizes import Concurrency
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, put
-from rota.testing.contract.limit_helpers import MAIL, ONE, admit, admit_all, completion_of, job, join_worker, mail
+from rota.testing.contract.limits.helpers import MAIL, ONE, admit, admit_all, completion_of, job, join_worker, mail
 
 pytestmark = pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 

@@ -15,7 +15,7 @@ from rota.errors import StoreUnavailable
 from rota.model import Completion, State, Succeeded, WorkerRow
 from rota.stores import open_store
 from rota.stores.sql import queries
-from rota.testing.contract.limit_helpers import ONE, admit
+from rota.testing.contract.limits.helpers import ONE, admit
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 

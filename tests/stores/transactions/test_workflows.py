@@ -17,8 +17,8 @@ from rota.model import Completion, State, Succeeded
 from rota.stores.sql.transactional import finish_steps
 from rota.stores.transactions import run_steps, sync_adapter
 from rota.stores.transactions.enqueue import insert
+from rota.testing.contract.dependencies.helpers import after, is_waiting, run_all, settle
 from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, ids, join, new, queued, running, state
-from rota.testing.contract.workflow_helpers import after, is_waiting, run_all, settle
 from stores.transactions.conftest import Shop, argument
 from stores.transactions.drivers import Own, Undone, on_drivers
 from support.stores import MAIN_DRIVERS

@@ -13,8 +13,8 @@ import psutil
 import pytest
 
 from rota import Job, Rota, State, current_job
+from rota.admin.health.problems.kinds import ProblemKind
 from rota.errors import ConfigError
-from rota.rules.health import ProblemKind
 from rota.worker.embedded import restarter
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer

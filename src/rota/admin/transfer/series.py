@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from rota.admin.transfer.endpoints import Endpoint
 from rota.model import TransferLock
-from rota.rules.history import INDEX, all_series
+from rota.rules.history.rollup import INDEX, all_series
 from rota.stores.shared.history import index_in
 from rota.stores.shared.series import SeriesRange, SeriesTable, series_table
 

@@ -9,7 +9,8 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.ids import new_id
-from rota.admin import key_sizes, lasting_keys
+from rota.admin import keys as lasting_keys
+from rota.admin.limits import key_sizes
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint, open_endpoints, open_existing
 from rota.admin.transfer.preflight import check, check_distinct, check_lock_held, check_no_new_jobs, check_pauses, source_lock

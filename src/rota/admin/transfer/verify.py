@@ -10,7 +10,8 @@ from itertools import chain, zip_longest
 import msgspec
 from msgspec.structs import replace
 
-from rota.admin import key_sizes, lasting_keys
+from rota.admin import keys as lasting_keys
+from rota.admin.limits import key_sizes
 from rota.admin.schedules import all_stored
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.series import series_differences

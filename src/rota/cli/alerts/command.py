@@ -18,17 +18,17 @@ import click
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.formats import format_duration, plural
 from rota._utils.os_signals import TERMINATE, exit_cleanly, postponing
-from rota.alerts.messages import Message, compose, compose_test
-from rota.alerts.state_file import StateFile, default_path
-from rota.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
-from rota.alerts.watcher import Watcher, location
+from rota.admin.health.alerts.messages import Message, compose, compose_test
+from rota.admin.health.alerts.rules import Policy
+from rota.admin.health.alerts.state_file import StateFile, default_path
+from rota.admin.health.alerts.targets import DeliveryFailed, Ping, Target, hide_library_logs
+from rota.admin.health.alerts.watcher import Watcher, location
+from rota.admin.health.problems.kinds import Problem, Severity
 from rota.app import Rota
 from rota.cli.alerts.options import AlertOptions
 from rota.cli.loader.options import open_app, open_stores
 from rota.cli.output.console import echo
 from rota.cli.output.log_setup import worker_logging
-from rota.rules.alerts import Policy
-from rota.rules.health import Problem, Severity
 
 log = logging.getLogger("rota.alerts")
 _DEFAULT_HOLD = 120.0

@@ -12,9 +12,9 @@ from urllib.parse import urlsplit
 import click
 
 from rota._utils.text import trim
+from rota.admin.health.problems.kinds import Severity
 from rota.cli.params import duration
 from rota.cli.repeats import Repeatable
-from rota.rules.health import Severity
 
 F = TypeVar("F", bound=Callable[..., Any])
 

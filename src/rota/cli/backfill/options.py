@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 import click
 
-from rota.codec.cell_times import DATE_ORDERS
+from rota.codec.cells.times import DATE_ORDERS
 from rota.errors import ConfigError
 from rota.files.quoting import QUOTINGS
 from rota.rules.times import zone_name

@@ -18,7 +18,7 @@ from rota.cli.backfill.source import Source
 from rota.cli.commands.jobs.wait import lacks_result
 from rota.cli.output.console import echo
 from rota.cli.output.csv import write_csv, write_json_lines
-from rota.codec.row_fields import fold
+from rota.codec.cells.row_fields import fold
 from rota.errors import StoreUnavailable
 from rota.files import Row, Rows
 from rota.files.columns import targets_of
@@ -26,7 +26,7 @@ from rota.files.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_o
 from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload
-from rota.tasks.redaction import REDACTED, Redactor, masked_json
+from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
 
 _MIN_POLL, _MAX_POLL = 0.02, 1.0
 _EXPLAIN_AFTER = 10.0

@@ -19,7 +19,7 @@ from rota.errors import ArgumentsError
 from rota.files import ReadOptions, Row, Rows, read_rows
 from rota.files.written import is_listing
 from rota.model import NewJob
-from rota.tasks.limits import LimitRegistry
+from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.task import BoundTask
 
 _MAX_REPORTED = 10

@@ -10,10 +10,11 @@ import click
 
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed, plural
+from rota.admin.health.problems.kinds import NAMES, Problem, Severity, most_severe_first
 from rota.admin.queues import Queue
 from rota.admin.records import Record, problems_record, queue_record
+from rota.admin.several_stores import read_each
 from rota.app import Rota
-from rota.app.named_stores import read_each
 from rota.cli.alerts.options import AlertOptions, alert_options
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, open_stores, store_option
 from rota.cli.output.console import echo, styled
@@ -22,7 +23,6 @@ from rota.cli.output.tables import wrap_text
 from rota.cli.params import duration, wait_limits
 from rota.cli.repeats import Repeatable
 from rota.errors import RotaError
-from rota.rules.health import NAMES, Problem, Severity, most_severe_first
 
 STORE_TIMEOUT = 10.0
 """Seconds after which a named store counts as unavailable."""

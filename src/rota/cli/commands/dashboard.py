@@ -12,13 +12,13 @@ from ipaddress import ip_address
 import click
 
 from rota._utils.os_signals import TERMINATE, interrupt
+from rota.admin.health.problems.kinds import NAMES
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
 from rota.cli.params import wait_limits
 from rota.cli.repeats import Repeatable
 from rota.codec.text import visible
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
-from rota.rules.health import NAMES
 
 PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 

@@ -15,8 +15,8 @@ from rota.cli.loader.options import app_or_url_options, current_time, open_exist
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
-from rota.rules.limit_status import LimitStatus
-from rota.tasks.redaction import Redactor
+from rota.rules.limits.status import LimitStatus
+from rota.tasks.redaction.values import Redactor
 
 COLUMNS = (
     name_column("limit"),

@@ -22,7 +22,7 @@ from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration, timestamp
 from rota.model import State
-from rota.rules.pauses import ALL_QUEUES, EVERY, resume_command
+from rota.rules.queues.pauses import ALL_QUEUES, EVERY, resume_command
 
 
 @click.group(invoke_without_command=True, short_help="List queues; pause and resume them.", subcommand_metavar="[COMMAND]")

@@ -25,10 +25,10 @@ from rota.cli.params import duration
 from rota.codec import encode_untyped
 from rota.errors import ConfigError
 from rota.model import State
-from rota.rules import schedule_changes
-from rota.rules.intervals import Every
-from rota.rules.schedule_changes import ScheduleForm
-from rota.rules.schedule_options import INHERITABLE
+from rota.rules.schedules import changes as schedule_changes
+from rota.rules.schedules.changes import ScheduleForm
+from rota.rules.schedules.intervals import Every
+from rota.rules.schedules.options import INHERITABLE
 
 _COLUMNS = (
     name_column("task"),

@@ -8,9 +8,9 @@ import click
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.formats import format_duration, plural
-from rota.admin.health import Stats
 from rota.admin.history import GroupBy
 from rota.admin.records import stats_record
+from rota.admin.stats import Stats
 from rota.cli.commands.stats_history import history_record, print_history
 from rota.cli.commands.workers import COLUMNS, worker_cells
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
@@ -20,7 +20,7 @@ from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, Row, name_column, screen_width, select_columns, write_table
 from rota.cli.params import duration
 from rota.model import State, WorkerRow
-from rota.rules.history import HOUR, RETENTION
+from rota.rules.history.rollup import HOUR, RETENTION
 from rota.rules.settings import DAY
 
 _NARROW = 78

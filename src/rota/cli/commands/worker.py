@@ -23,9 +23,9 @@ from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
 from rota.cli.startup_signals import unblock_signals
 from rota.errors import ConfigError, RotaError
-from rota.rules.queue_choice import DEFAULT_SLOTS, QueueChoice, choose_queues, choose_slots, read_queues
+from rota.rules.queues.choice import DEFAULT_SLOTS, QueueChoice, choose_queues, choose_slots, read_queues
 from rota.worker import Worker
-from rota.worker.permit_keeper import keeps_permits
+from rota.worker.dispatch.limits.permit_keeper import keeps_permits
 from rota.worker.shutdown import ensure_exit
 from rota.worker.startup import declared_queues
 from rota.worker.supervisor import Supervisor, SupervisorConfig

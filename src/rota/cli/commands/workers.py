@@ -9,7 +9,7 @@ import click
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed, plural
 from rota._utils.usage import format_size
-from rota.admin.calls import running_jobs
+from rota.admin.batches import running_jobs
 from rota.admin.records import decode_payload, job_record, worker_record
 from rota.admin.workers import ask, deadline_of, describe_workers, wait_for
 from rota.cli.audit import audit
@@ -23,8 +23,8 @@ from rota.model import Filter, JobRow, State, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.model.workers import ResourceUsage
 from rota.rules.options import MAX_INT32
-from rota.rules.pauses import EVERY
-from rota.rules.prefetch import is_starting
+from rota.rules.queues.pauses import EVERY
+from rota.rules.workers.prefetch import is_starting
 from rota.stores.previews import previews
 from rota.stores.shared.usage import usage_of
 

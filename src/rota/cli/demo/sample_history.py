@@ -10,7 +10,7 @@ from msgspec import json
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota.app import Rota
 from rota.model import Activity, Depth, Histogram, HistoryRow
-from rota.rules.history import HOUR, MINUTE, PENDING, Batch, Entry, floor
+from rota.rules.history.rollup import HOUR, MINUTE, PENDING, Batch, Entry, floor
 from rota.stores.shared.history import history_of, roll_up_pending
 
 _TASKS = (

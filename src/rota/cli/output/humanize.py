@@ -8,7 +8,7 @@ from rota._utils.clock import Micros
 from rota._utils.formats import elapsed, plural
 from rota.cli.output.tables import Cell, screen_width
 from rota.model import JobRow, State
-from rota.rules.prefetch import is_starting
+from rota.rules.workers.prefetch import is_starting
 
 _NARROW = 100
 """Terminals narrower than this show short job ids, to leave space for the other columns."""

@@ -8,8 +8,8 @@ from werkzeug.wrappers import Response
 
 from rota.admin import arguments
 from rota.admin.bulk import Change
-from rota.admin.followers import cancelled_followers
-from rota.admin.waits import steps_of
+from rota.admin.dependencies.followers import cancelled_followers
+from rota.admin.steps.waits import steps_of
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page

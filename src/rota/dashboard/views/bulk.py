@@ -21,10 +21,10 @@ from rota.admin import MatchCount, Search, count_jobs, search_jobs
 from rota.admin import jobs as admin_jobs
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import Change
+from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import effects_of
 from rota.admin.failures import FailureGroup, groups_among
-from rota.admin.followers import Stranded
-from rota.admin.signal_waits import read_waits
+from rota.admin.messages.signal_waits import read_waits
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural

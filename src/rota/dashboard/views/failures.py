@@ -9,7 +9,7 @@ from typing import Any
 from werkzeug.wrappers import Response
 
 from rota.admin import FailureGroup
-from rota.admin.health import stranded_jobs
+from rota.admin.health.problems.dependencies import stranded_jobs
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 

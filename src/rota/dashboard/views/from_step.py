@@ -5,8 +5,8 @@ from __future__ import annotations
 from werkzeug.wrappers import Response
 
 from rota.admin.bulk import Change
-from rota.admin.followers import cancelled_followers
-from rota.admin.retry_plan import RetryPlan, retry_plan
+from rota.admin.dependencies.followers import cancelled_followers
+from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page

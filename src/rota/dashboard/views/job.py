@@ -12,14 +12,14 @@ from werkzeug.wrappers import Response
 from rota._utils.ids import is_id
 from rota.admin.arguments import can_edit
 from rota.admin.audit import records_of_job
+from rota.admin.dependencies.graph import graph_of
 from rota.admin.explain import explanation
-from rota.admin.graph import graph_of
-from rota.admin.lasting_keys import key_of
+from rota.admin.keys import key_of
 from rota.admin.logs import shown_log
-from rota.admin.messages import unread_of
+from rota.admin.messages.inbox import unread_of
 from rota.admin.search import is_retrying
 from rota.admin.stacks import fetch_stack, last_stack
-from rota.admin.waits import MAX_WARNINGS, marks_of, steps_of
+from rota.admin.steps.waits import MAX_WARNINGS, marks_of, steps_of
 from rota.codec.previews import Cut
 from rota.dashboard.formats import MAX_JSON, utc
 from rota.dashboard.graph import draw, progress_of
@@ -31,7 +31,7 @@ from rota.model import State, Transition
 from rota.model.batches import BATCH_NAME
 from rota.model.context_facts import POSITIONAL, SCHEDULE
 from rota.model.legacy_causes import cancelled_by
-from rota.rules.job_logs import LEVELS, matches
+from rota.rules.logs import LEVELS, matches
 from rota.stores.fallback import extended
 from rota.stores.previews import cut_job, previews
 from rota.tasks.job import not_found

@@ -10,8 +10,8 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
+from rota.admin.messages.signal_waits import Waits, read_waits
 from rota.admin.search import is_retrying
-from rota.admin.signal_waits import Waits, read_waits
 from rota.dashboard import forms
 from rota.dashboard.graph import progress_of
 from rota.dashboard.page import Page

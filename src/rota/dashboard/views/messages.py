@@ -7,8 +7,8 @@ from contextlib import suppress
 from werkzeug.wrappers import Response
 
 from rota._utils.ids import new_id
-from rota.admin.messages import check_message
-from rota.admin.waits import steps_of
+from rota.admin.messages.inbox import check_message
+from rota.admin.steps.waits import steps_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value

@@ -6,16 +6,17 @@ from collections import Counter
 
 from werkzeug.wrappers import Response
 
-from rota.admin import Problem, health
+from rota.admin import Problem
 from rota.admin.arguments import can_enqueue
+from rota.admin.health import check as health
+from rota.admin.health.problems.kinds import HANGS, Severity, most_severe_first
+from rota.admin.messages.signal_waits import Waits, read_waits
 from rota.admin.queues import active_pauses
-from rota.admin.signal_waits import Waits, read_waits
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows, task_backlogs
 from rota.model import State
-from rota.rules.health import HANGS, Severity, most_severe_first
-from rota.rules.pauses import is_queue_paused
+from rota.rules.queues.pauses import is_queue_paused
 
 _MAX_QUEUES = 8
 _MAX_GROUPS = 5

@@ -12,16 +12,16 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import SECOND, Micros
 from rota.admin import Summary, UnfinishedCount
 from rota.admin import queues as admin
-from rota.admin.hangs import usual_activity
+from rota.admin.counts import due_counts, since_resume
+from rota.admin.health.problems.hangs import usual_activity
 from rota.admin.limits import list_limits
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
 from rota.model import NEVER, Backlog, PauseRow, State
-from rota.rules.forecasts import time_to_admit
-from rota.rules.health import due_counts, since_resume
-from rota.rules.limit_status import LimitStatus
-from rota.rules.pauses import ALL_QUEUES, EVERY
+from rota.rules.limits.forecasts import time_to_admit
+from rota.rules.limits.status import LimitStatus
+from rota.rules.queues.pauses import ALL_QUEUES, EVERY
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.resumes import resume_times

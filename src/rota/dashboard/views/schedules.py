@@ -17,8 +17,8 @@ from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
-from rota.rules.schedule_bounds import split_bounds
-from rota.rules.schedule_changes import ScheduleForm
+from rota.rules.schedules.bounds import split_bounds
+from rota.rules.schedules.changes import ScheduleForm
 
 _PAGE_SIZE = 50
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from werkzeug.wrappers import Response
 
-from rota.admin.signal_checks import check_signal, was_late
-from rota.admin.waits import marks_of, steps_of
+from rota.admin.messages.signal_checks import check_signal, was_late
+from rota.admin.steps.waits import marks_of, steps_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value

@@ -11,8 +11,8 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import Micros
 from rota.admin import Problem
+from rota.admin.several_stores import read_each
 from rota.app import Rota
-from rota.app.named_stores import read_each
 from rota.dashboard import forms
 from rota.dashboard.page import BasePage, Page, StoresPage
 from rota.dashboard.views.jobs import searched_id

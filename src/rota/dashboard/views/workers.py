@@ -9,7 +9,7 @@ from typing import Any
 from werkzeug.wrappers import Response
 
 from rota._utils.usage import format_size
-from rota.admin.calls import running_jobs
+from rota.admin.batches import running_jobs
 from rota.admin.workers import ask
 from rota.dashboard import forms
 from rota.dashboard.page import Page

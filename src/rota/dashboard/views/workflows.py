@@ -7,16 +7,16 @@ from dataclasses import dataclass
 from werkzeug.wrappers import Response
 
 from rota.admin import Search, SearchPage
-from rota.admin.waits import steps_of, wait_of
+from rota.admin.steps.waits import steps_of, wait_of
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.dashboard.views.jobs import continue_search
 from rota.errors import ConfigError
 from rota.model import JobRow, State
-from rota.rules.waits import Wait
+from rota.rules.explain.waits import Wait
 from rota.stores.fallback import implements
-from rota.tasks.saved_steps import SavedStep
+from rota.tasks.steps.saved import SavedStep
 
 PAGE_SIZE = 25
 _TABS = {

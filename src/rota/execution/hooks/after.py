@@ -20,10 +20,10 @@ from rota.model.workers import claimed_from
 from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
 from rota.tasks.current_job import CurrentJob, attempt_of, enter
-from rota.tasks.hooks import FailedAttempt, Hook, Hooks, When
-from rota.tasks.resource_scope import ResourceScope
-from rota.tasks.resources import as_context_manager
-from rota.tasks.work import Owner, Work
+from rota.tasks.hooks.registry import FailedAttempt, Hook, Hooks, When
+from rota.tasks.resources.resource import as_context_manager
+from rota.tasks.resources.scope import ResourceScope
+from rota.tasks.resources.work import Owner, Work
 
 RestoreContext = Callable[[str], None] | None
 """Sets a job's propagated context variables; `None` if the app declares none."""

@@ -16,8 +16,8 @@ from rota.codec import failure_of
 from rota.execution.attempt import Attempt
 from rota.execution.closing import commits_steps_at, fail_in_closing
 from rota.tasks.current_job import CurrentJob, attempt_of
-from rota.tasks.environment import current
-from rota.tasks.hooks import Hook, When
+from rota.tasks.hooks.registry import Hook, When
+from rota.tasks.resources.environment import current
 
 if TYPE_CHECKING:  # asyncio is imported only for async hooks of synchronous tasks
     from asyncio import Runner

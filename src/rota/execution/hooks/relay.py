@@ -18,7 +18,7 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.model import Lost, State
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
-from rota.tasks.hooks import Hook, Hooks, When
+from rota.tasks.hooks.registry import Hook, Hooks, When
 
 log = logging.getLogger("rota")
 

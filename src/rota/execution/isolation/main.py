@@ -22,7 +22,7 @@ from rota._utils.os_signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
 from rota.execution.attempt import SHUTDOWN, Attempt
-from rota.execution.batch_call import BatchCall
+from rota.execution.batches.call import BatchCall
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.isolation import task_loader
 from rota.execution.isolation.process_tree import lead_tree
@@ -31,9 +31,9 @@ from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
 from rota.model import Claimed, Link, Succeeded
-from rota.rules.job_logs import LogMode
+from rota.rules.logs import LogMode
 from rota.rules.settings import StrictSteps
-from rota.tasks.runtime import Runtime
+from rota.tasks.resources.runtime import Runtime
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks

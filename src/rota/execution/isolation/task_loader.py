@@ -12,9 +12,9 @@ from typing import Any
 from msgspec import Struct
 
 from rota.errors import ConfigError
-from rota.tasks import defaults
 from rota.tasks.app_protocol import App
-from rota.tasks.hooks import WRAP_JOBS
+from rota.tasks.declaration import defaults
+from rota.tasks.hooks.registry import WRAP_JOBS
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")

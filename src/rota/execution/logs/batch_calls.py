@@ -12,10 +12,10 @@ from rota.execution.logs.capture import AttemptLog
 from rota.model import Claimed, Failed, Outcome, Snoozed, State, Succeeded
 from rota.model.calls import CallRecord
 from rota.model.logs import LogRow
-from rota.rules.job_logs import Entry, encode_entries, keeps_log, last_entries, record_entry
+from rota.rules.logs import Entry, encode_entries, keeps_log, last_entries, record_entry
 from rota.rules.outcomes import is_retained
-from rota.tasks.log_masking import masked, occurring, secrets_in
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.logs import masked, occurring, secrets_in
+from rota.tasks.redaction.values import Redactor
 from rota.tasks.task import Task
 
 _COPY_BYTES = 2_000_000

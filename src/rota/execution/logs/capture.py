@@ -19,7 +19,7 @@ from typing import Any
 from rota._utils.clock import Micros, machine_now
 from rota.codec.text import escape
 from rota.execution.logs.text import own_fields, text_of, text_of_loguru
-from rota.rules.job_logs import CUT, HEAD_BYTES, LINE_BYTES, TAIL_BYTES, WARNINGS, Entry, LogMode
+from rota.rules.logs import CUT, HEAD_BYTES, LINE_BYTES, TAIL_BYTES, WARNINGS, Entry, LogMode
 from rota.tasks.current_job import attempt_of, running_job
 
 _ENTRY_BYTES = 40

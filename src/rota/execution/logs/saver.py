@@ -12,7 +12,7 @@ from rota.execution.logs.batch_calls import Item
 from rota.execution.logs.capture import AttemptLog
 from rota.model import Outcome
 from rota.model.logs import LogRow
-from rota.rules.job_logs import encode_entries, keeps_log, with_lines
+from rota.rules.logs import encode_entries, keeps_log, with_lines
 from rota.rules.outcomes import is_retained
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements

@@ -14,7 +14,7 @@ from rota._utils.log_records import extra_names, plain
 from rota._utils.text import safe_repr
 
 if TYPE_CHECKING:
-    from rota.tasks.redaction import Redactor
+    from rota.tasks.redaction.values import Redactor
 
 _OWN_FIELDS = ("rota", "celery")
 """The loggers whose `extra` repeats their message."""
@@ -67,6 +67,6 @@ def _joined(message: str, fields: Mapping[str, object], trace: str | None, stack
 
 @cache
 def _redactor() -> Redactor:
-    from rota.tasks.redaction import Redactor  # most workers keep no logs
+    from rota.tasks.redaction.values import Redactor  # most workers keep no logs
 
     return Redactor()

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from rota.codec.step_arguments import split_digest
+from rota.codec.steps.arguments import split_digest
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.model.step_advice import mismatch, mismatch_warning, retry_from
-from rota.rules.replay import StoredError
+from rota.rules.steps.replay import StoredError
 
 _MAX_WARNINGS = 10
 """In one run. A loop may pass the current time to each of its steps."""

@@ -16,16 +16,16 @@ import msgspec
 
 from rota._utils.clock import SECOND
 from rota._utils.durations import format_seconds
-from rota.codec.step_errors import restore_error
+from rota.codec.steps.errors import restore_error
 from rota.errors import NotSupported
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model.control import Halt, Suspend
-from rota.rules.step_attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
+from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import implements
-from rota.tasks.steps import StepOptions
+from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
 

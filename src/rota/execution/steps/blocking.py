@@ -46,7 +46,7 @@ _RUNNERS = {
     (_ANYIO, "WorkerThread.run"): "future",
     (_ANYIO, "WorkerThread._run_job"): "future",  # since AnyIO 4.17
     ("asgiref.current_thread_executor", "_WorkItem.run"): "self.future",
-    ("rota.tasks.sync_wrappers", "SyncWrapper._run"): "result",
+    ("rota.tasks.declaration.sync_wrappers", "SyncWrapper._run"): "result",
 }
 """The functions in which a thread works for a future."""
 _TASK_RUNNERS = {("asgiref.sync", "AsyncToSync.main_wrap"): "call_result"}

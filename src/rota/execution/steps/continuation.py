@@ -13,8 +13,8 @@ from rota.execution.steps.run import Run
 from rota.model.control import Continue
 from rota.model.workflows import Continuation
 from rota.rules.messages import message_step
-from rota.rules.restarts import marks_of
-from rota.rules.steps import wait_name
+from rota.rules.steps.names import wait_name
+from rota.rules.steps.restarts import marks_of
 from rota.stores.fallback import implements
 
 

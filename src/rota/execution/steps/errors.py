@@ -21,14 +21,14 @@ from weakref import WeakSet
 from msgspec.structs import asdict, replace
 
 from rota._utils.loops import running_loop
-from rota.codec.step_errors import encode_error, restore_error, save_error
+from rota.codec.steps.errors import encode_error, restore_error, save_error
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt
 from rota.model.step_advice import mismatch, retry_from
-from rota.rules.replay import FailedTry, Mark, StoredError
-from rota.rules.steps import ERROR, wait_mark, wait_name
+from rota.rules.steps.names import ERROR, wait_mark, wait_name
+from rota.rules.steps.replay import FailedTry, Mark, StoredError
 
 CANCELLED = [("", "CancelledError")]
 """The classes of a saved cancellation."""

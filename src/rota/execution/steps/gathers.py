@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros, machine_now
 from rota.errors import JobFailed, NotSupported
-from rota.execution.inputs import each_link, suspended_if_unavailable
+from rota.execution.dependencies import each_link, suspended_if_unavailable
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
@@ -23,12 +23,12 @@ from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, is_missing
 from rota.rules.options import check_flag
-from rota.rules.replay import FailedTry
-from rota.rules.steps import GATHER, ONCE, Match, call_keys, match_calls, stored_name
+from rota.rules.steps.names import GATHER, ONCE, Match, call_keys, match_calls, stored_name
+from rota.rules.steps.replay import FailedTry
 from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended, implements
-from rota.tasks.children import Children, children_of
-from rota.tasks.steps import Timeout
+from rota.tasks.steps.children import Children, children_of
+from rota.tasks.steps.methods import Timeout
 
 _FIELD = "field "
 """Begins the keys of a saved gather that name the fields in its arguments."""

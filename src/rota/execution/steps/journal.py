@@ -12,15 +12,15 @@ from typing import NamedTuple
 
 import msgspec
 
-from rota.codec.step_errors import TYPES
+from rota.codec.steps.errors import TYPES
 from rota.errors import StoreError
-from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.run import Run
 from rota.model import Link, NewJob
 from rota.model.step_advice import mismatch
 from rota.model.workflows import Appended
-from rota.rules.replay import Mark, ReplayState, read_mark, read_replay_state
-from rota.rules.steps import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name, timeouts_before
+from rota.rules.steps.names import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name, timeouts_before
+from rota.rules.steps.replay import Mark, ReplayState, read_mark, read_replay_state
 from rota.stores.base import WorkflowStore
 from rota.stores.base.extended import JournalStore
 from rota.stores.fallback import extended, implements

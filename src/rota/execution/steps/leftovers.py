@@ -11,9 +11,9 @@ from rota.errors import RotaError
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.rules.messages import MAX_COUNTED, MESSAGE, envelope_name, unread_warning
-from rota.rules.steps import split_name
+from rota.rules.steps.names import split_name
 from rota.stores.base import ExtendedStore
-from rota.tasks.saved_steps import read_signal
+from rota.tasks.steps.saved import read_signal
 
 log = logging.getLogger("rota")
 

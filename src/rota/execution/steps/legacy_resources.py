@@ -20,9 +20,9 @@ from rota.model.control import Halt, Suspend
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Activity
 from rota.stores.transactions.inspection import Aborted, activity_of, check_not_aborted, is_on_sqlite, session_of
-from rota.tasks.resource_scope import ResourceScope
-from rota.tasks.steps import StepScope
-from rota.tasks.work import Openable, Owner
+from rota.tasks.resources.scope import ResourceScope
+from rota.tasks.resources.work import Openable, Owner
+from rota.tasks.steps.methods import StepScope
 
 log = logging.getLogger("rota")
 
@@ -33,7 +33,7 @@ _advised_tasks: WeakKeyDictionary[Openable, set[str]] = WeakKeyDictionary()
 
 
 class ResourceGuess:
-    """Treats the value of a per-job resource as a transaction if it is a connection. Implements `rota.tasks.work.Guess`."""
+    """Treats the value of a per-job resource as a transaction if it is a connection. Implements `Guess`."""
 
     def __init__(self, attempt: Owner, resource: Openable, value: object) -> None:
         self._task = attempt.job.task

@@ -10,8 +10,8 @@ from rota.execution.steps import blocking
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Suspend
-from rota.rules.steps import cancel_mark
-from rota.tasks.steps import StepMethods
+from rota.rules.steps.names import cancel_mark
+from rota.tasks.steps.methods import StepMethods
 
 _POLL = 0.001
 

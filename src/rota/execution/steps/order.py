@@ -12,8 +12,8 @@ from itertools import count
 from rota._utils.clock import monotonic
 from rota._utils.loops import has_ready_callback, running_loop
 from rota._utils.threads import is_thread
-from rota.rules.replay import Position, just_before
-from rota.rules.steps import split_name
+from rota.rules.steps.names import split_name
+from rota.rules.steps.replay import Position, just_before
 from rota.tasks.current_job import is_in_running_job
 
 _POLL = 1.0

@@ -9,7 +9,7 @@ from typing import Any, NoReturn, TypeVar
 
 from rota._utils.clock import Duration, Micros
 from rota._utils.loops import running_loop
-from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers
 from rota.execution.steps.journal import Entry, Journal
 from rota.execution.steps.run import Call, Run, StepAttempt
@@ -19,11 +19,11 @@ from rota.execution.steps.waits import SignalTimeout, Waits
 from rota.model import Link, State, Waiting
 from rota.model.control import Halt, Suspend
 from rota.rules.dependencies import is_missing
-from rota.rules.replay import TOP
-from rota.rules.steps import split_name, wait_name
+from rota.rules.steps.names import split_name, wait_name
+from rota.rules.steps.replay import TOP
 from rota.stores.base import WorkflowStore
-from rota.tasks.children import Children, children_of
-from rota.tasks.steps import StepScope
+from rota.tasks.steps.children import Children, children_of
+from rota.tasks.steps.methods import StepScope
 
 T = TypeVar("T")
 

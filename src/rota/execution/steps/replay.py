@@ -12,8 +12,8 @@ from rota.execution.steps.order import Goal, Order, Waiter
 from rota.execution.steps.run import Call, Run
 from rota.model import NewJob
 from rota.model.step_advice import mismatch, mismatch_warning, retry_from
-from rota.rules.replay import FailedTry, Mark, Position, Renewal, began
-from rota.rules.steps import split_name
+from rota.rules.steps.names import split_name
+from rota.rules.steps.replay import FailedTry, Mark, Position, Renewal, began
 
 _BASE_TIMEOUT = 4.0
 """Seconds that a replay waits for a saved step that the task has not called, besides the time that earlier runs took."""

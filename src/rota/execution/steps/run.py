@@ -14,20 +14,20 @@ from typing import Any, NoReturn, Protocol, TypeVar, cast
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
 from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, is_thread, sleep
 from rota.codec import Signature
-from rota.codec.step_arguments import StepArguments
+from rota.codec.steps.arguments import StepArguments
 from rota.errors import StoreError, StoreUnavailable
-from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
 from rota.model import AFTER, Link
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Appended
-from rota.rules.replay import TOP, ended
+from rota.rules.steps.replay import TOP, ended
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.extended import JournalStore, Locked
-from rota.tasks.resource_scope import ResourceScope, selected_scope
+from rota.tasks.resources.scope import ResourceScope, selected_scope
+from rota.tasks.resources.work import Owner
 from rota.tasks.task import Task
-from rota.tasks.work import Owner
 
 T = TypeVar("T")
 

@@ -17,9 +17,9 @@ from rota._utils.clock import Duration, monotonic
 from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, run_to_end, sleep
 from rota.codec import Signature
-from rota.codec.step_arguments import StepArguments
+from rota.codec.steps.arguments import StepArguments
 from rota.errors import ConfigError, RotaError, StoreError
-from rota.execution.inputs import each_link, suspended_if_unavailable
+from rota.execution.dependencies import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
 from rota.execution.steps.attempts import StepAttempts
 from rota.execution.steps.branches import Branches
@@ -41,12 +41,12 @@ from rota.model.control import Halt, Suspend
 from rota.model.workflows import Continuation
 from rota.rules.messages import any_label, check_any_names, check_message_name, inbox_name, message_step
 from rota.rules.options import check_flag, check_name
-from rota.rules.replay import TOP, FailedTry, StoredError
-from rota.rules.steps import wait_name
+from rota.rules.steps.names import wait_name
+from rota.rules.steps.replay import TOP, FailedTry, StoredError
 from rota.stores.base import dialect
 from rota.stores.sql.transactional import close_steps
-from rota.tasks.parents import Parent
-from rota.tasks.steps import StepOptions, StepScope, Timeout
+from rota.tasks.dependencies.parents import Parent
+from rota.tasks.steps.methods import StepOptions, StepScope, Timeout
 
 T = TypeVar("T")
 
@@ -54,7 +54,7 @@ _ENDED_EARLY = "its gather ended before it had finished"
 
 
 class Steps:
-    """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.StepRunner`.
+    """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.methods.StepRunner`.
 
     The blocking methods share the coroutines of the async ones, which never yield for a blocking call.
     """

@@ -12,13 +12,13 @@ import msgspec
 from rota._utils.clock import monotonic
 from rota.codec.untyped import encode_value
 from rota.errors import LeaseLost, PayloadTooLarge, StoreError
-from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.run import Call, Run
 from rota.model import Claimed, Link, State
 from rota.model.control import Halt
 from rota.rules.options import check_name
-from rota.rules.steps import CONTINUED, STREAM, stored_name
-from rota.tasks.saved_steps import read_signal
+from rota.rules.steps.names import CONTINUED, STREAM, stored_name
+from rota.tasks.steps.saved import read_signal
 from rota.tasks.streams import StoredItem, decode_item
 
 MAX_PAYLOADS = 10

@@ -13,8 +13,8 @@ from rota.execution.steps.values import NewStep
 from rota.model import Link
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.sql.transactional import save_steps
-from rota.tasks.resource_scope import ResourceScope
-from rota.tasks.work import Work
+from rota.tasks.resources.scope import ResourceScope
+from rota.tasks.resources.work import Work
 
 log = logging.getLogger("rota")
 
@@ -23,7 +23,7 @@ _REFUSED_COMMITS = ("23", "40")
 
 
 class StepTransaction:
-    """The scope of one call of a step's function, and the record for its transaction. Implements `rota.tasks.work.Record`."""
+    """The scope of one call of a step's function, and the record for its transaction. Implements `Record`."""
 
     def __init__(self, run: Run, streams: Streams, call: Call, *, in_block: bool) -> None:
         self._run = run

@@ -9,7 +9,7 @@ from rota.errors import ArgumentsError
 from rota.model import Link, State
 from rota.model.rehearsal import Finding, Verdict
 from rota.rules.options import MAX_INT32
-from rota.rules.steps import INBOX, SIGNAL, split_name
+from rota.rules.steps.names import INBOX, SIGNAL, split_name
 from rota.stores.base import WorkflowStore
 
 _PAGE = 200

@@ -12,8 +12,8 @@ from rota._utils.signatures import read_signature
 from rota.codec import Signature
 from rota.codec.dates import unfaked
 from rota.codec.json_values import check_size, encode_json
-from rota.codec.step_arguments import with_digest
-from rota.codec.step_errors import TYPES
+from rota.codec.steps.arguments import with_digest
+from rota.codec.steps.errors import TYPES
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.execution.steps.journal import Journal
@@ -24,7 +24,7 @@ from rota.model import Link
 from rota.model.control import Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.model.workflows import Joined
-from rota.rules.steps import ERROR, split_name, stored_name
+from rota.rules.steps.names import ERROR, split_name, stored_name
 from rota.stores.base.journal import has_links
 
 _MAX_CODECS = 16
@@ -66,7 +66,7 @@ def decode_value(run: Run, codec: Signature, stored: str, text: str) -> Any:
 
 
 class NewStep:
-    """A step whose function has returned. Implements `rota.tasks.steps.NewStep`."""
+    """A step whose function has returned. Implements `rota.tasks.steps.methods.NewStep`."""
 
     def __init__(self, run: Run, journal: Journal, replay: Replay, call: Call, codec: Signature, value: object) -> None:
         self._run = run

@@ -13,24 +13,24 @@ from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_timestamp
 from rota.codec.signal_types import describe_type
 from rota.codec.typed import value_decoder
 from rota.errors import ArgumentsError, NotSupported, WaitTimeout
-from rota.execution.inputs import suspended_if_unavailable
+from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
 from rota.model import NEVER, Link, State
 from rota.model.control import Abandon, Suspend
 from rota.model.step_advice import mismatch, retry_from
+from rota.rules.explain.waits import AnyWait
 from rota.rules.messages import MESSAGE, inbox_name
-from rota.rules.replay import Mark, Renewal, ended
-from rota.rules.steps import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
+from rota.rules.steps.names import EXPECTS, REJECTED, split_name, stored_name, wait_mark, wait_name
+from rota.rules.steps.replay import Mark, Renewal, ended
 from rota.rules.times import time_or_duration
-from rota.rules.waits import AnyWait
 from rota.stores.base import ExtendedStore, WorkflowStore
 from rota.stores.base.extended import Locked
 from rota.stores.base.gates import SIGNALS
 from rota.stores.fallback import extended
-from rota.tasks.saved_steps import read_signal
-from rota.tasks.steps import Timeout
+from rota.tasks.steps.methods import Timeout
+from rota.tasks.steps.saved import read_signal
 
 MIN_SLEEP: Micros = SECOND // 100
 MAX_SPINS = 1_000

@@ -43,9 +43,9 @@ from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Delivery, Message, Posted, Restart
-from rota.rules.admission import Costs
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Size
+from rota.rules.limits.admission import Costs
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Size
 from rota.stores.base.gates import Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.limits import Limits
@@ -376,7 +376,7 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
     ) -> Reserved:
         """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
 
-        A job gets none if it could not start within `rota.rules.admission.RETRY_HORIZON`. A store that has this method
+        A job gets none if it could not start within `rota.rules.limits.admission.RETRY_HORIZON`. A store that has this method
         also honours `ClaimRequest.starts`. `costs` is passed only to a store that has `backlogs`.
         """
         ...
@@ -384,7 +384,7 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
     def adjust_costs(
         self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None = None
     ) -> dict[Partition, int]:
-        """Apply `rota.rules.admission.adjust` to each of these rate partitions, and return the extra units granted.
+        """Apply `rota.rules.limits.admission.adjust` to each of these rate partitions, and return the extra units granted.
 
         Negative units are a refund, after which held jobs are rechecked. A repeated call applies again.
         """
@@ -393,8 +393,8 @@ class ExtendedStore(Store, HistoryStore, JournalStore, KeyStore, Protocol):
     def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
         """Set or clear the sizes of keys, each named once. Their held jobs are examined again.
 
-        A size applies to the partitions that `rota.rules.keys.spellings` names, wherever that of their limit would, from the
-        next claim on. Nothing prunes it. The first one shuts out older workers.
+        A size applies to the partitions that `rota.rules.limits.key_text.spellings` names, wherever that of their limit
+        would, from the next claim on. Nothing prunes it. The first one shuts out older workers.
         """
         ...
 

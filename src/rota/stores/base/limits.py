@@ -7,15 +7,15 @@ from typing import Protocol
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Adopted, ClaimRequest, LimitRow
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Rate, Size
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Rate, Size
 
 
 class LimitStore(Protocol):
     """The optional part of a `Store` for concurrency and rate limits."""
 
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
-        """Claim under limits: claim the jobs that `rota.rules.admission` admits, and hold those whose limit is full.
+        """Claim under limits: claim the jobs that `rota.rules.limits.admission` admits, and hold those whose limit is full.
 
         First requeues the held jobs, of all queues, whose limits have capacity again because time passed or a size changed.
         Every read and decision about a partition happens under a lock on that partition, and the clock is read after the lock

@@ -60,7 +60,7 @@ class WorkerRegistry(Protocol):
         is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is zero while more jobs remain.
         `ExtendedStore` has the rules for recorded starts.
 
-        A store that counts `Claimed.spared` gives the attempt back as `rota.rules.crashes.may_be_spared` says. It exceeds
+        A store that counts `Claimed.spared` gives the attempt back as `rota.rules.retry.crashes.may_be_spared` says. It exceeds
         `limit` rather than leave such a job as its worker's only one.
         """
         ...

@@ -34,8 +34,9 @@ from rota.stores.shared import transfer_lock
 from rota.stores.shared.chunks import Peekable
 from rota.stores.shared.lifecycle import Once
 from rota.stores.sql import rows
-from rota.stores.sql.batches import insert_one_call
+from rota.stores.sql.batches.store import insert_one_call
 from rota.stores.sql.database import Connection, Run, Send
+from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import (
     add,
     add_detached,
@@ -45,7 +46,6 @@ from rota.stores.sql.insert import (
     resolve_skipped,
     restore_order,
 )
-from rota.stores.sql.links import Linker
 from rota.stores.sql.migrate import is_compatible, mismatch_error, pending, script
 
 T = TypeVar("T")

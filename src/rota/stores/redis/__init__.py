@@ -1,4 +1,4 @@
 """The Redis and Valkey store. Each operation is a Lua script, which makes it atomic.
 
-`scripts/prelude` defines the key layout and the state transitions.
+A feature's folder has its scripts, and in `prelude` the code that they share. That of `jobs` defines the key layout.
 """

@@ -55,7 +55,7 @@ class Offer(Struct, frozen=True):
 
 
 class FinishReply(Struct, array_like=True, frozen=True):
-    """The reply of `scripts/finish_and_claim.lua`."""
+    """The reply of `finish_and_claim.lua`."""
 
     stale: list[str]
     promote: bool

@@ -8,8 +8,9 @@ from msgspec.structs import replace
 
 from rota.errors import StoreError
 from rota.model import StoreHealth, StoreWarning
-from rota.stores.redis import migrate, repair, transfer
+from rota.stores.redis import migrate, repair
 from rota.stores.redis.client import Client
+from rota.stores.redis.transfer import store as transfer
 
 _MEMORY_WARNING = 0.9
 """The fraction of `maxmemory` in use at which a warning is reported."""

@@ -8,8 +8,10 @@ from msgspec import msgpack
 
 from rota.model import Filter, JobRow, Link, State
 from rota.stores.base.extended import PREVIEW_LENGTH
-from rota.stores.redis import records, search, workflows
+from rota.stores.redis import records
 from rota.stores.redis.client import Client, batched
+from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.search import find as search
 
 _PER_SCRIPT = 50
 """The server reads each value whole, so a script reads few."""

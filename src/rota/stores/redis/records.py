@@ -41,7 +41,7 @@ from rota.stores.shared.unread import Undelivered
 
 
 class Fields(Struct, array_like=True, frozen=True, gc=False):
-    """A stored job, with the field order of `scripts/prelude/base.lua`. `True` in a text field means stored out of line."""
+    """A stored job, with the field order of `jobs/prelude/base.lua`. `True` in a text field means stored out of line."""
 
     task: str
     queue: str
@@ -163,7 +163,7 @@ _MAX_EXACT = 2**53
 _COMPLETION_VALUES = 17
 """The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
 _MAX_INLINE = 1000
-"""Arguments of up to this many bytes are stored inline, as in `scripts/prelude/base.lua`."""
+"""Arguments of up to this many bytes are stored inline, as in `jobs/prelude/base.lua`."""
 
 
 _id_groups = itemgetter(slice(8), slice(8, 12), slice(12, 16), slice(16, 20), slice(20, None))

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from msgspec import Struct
 
-_FOLDER = Path(__file__).with_name("scripts")
+_PACKAGE = Path(__file__).parent
 
 _PRELUDE = (
     *("base", "write_buffer", "waitlists", "counters", "partitions", "turns", "finalize", "links"),
@@ -60,7 +60,7 @@ _assembled: dict[str, Script] = {}
 @cache
 def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
-    own = (_FOLDER / f"{name}.lua").read_text("utf-8")
+    own = script_files()[name].read_text("utf-8")
     guards = _guards(name, own)
     parts = _blocks()[:2]
     for stage in _STAGE.split(own):
@@ -68,6 +68,12 @@ def script(name: str) -> Script:
     text = _inline_constants("\n\n".join(parts)).encode()
     digest = sha1(text, usedforsecurity=False).hexdigest()
     return _assembled.setdefault(digest, Script(name, text, digest.encode()))
+
+
+@cache
+def script_files() -> dict[str, Path]:
+    """Return the file of each script. It is in its feature's folder, whose `prelude` has the code that scripts share."""
+    return {file.stem: file for file in _PACKAGE.glob("*/*.lua")}
 
 
 def commands_at(digest: str, line: int) -> list[str]:
@@ -131,7 +137,8 @@ def _code(text: str) -> str:
 
 @cache
 def _blocks() -> list[str]:
-    parts = [(_FOLDER / "prelude" / f"{name}.lua").read_text("utf-8") for name in _PRELUDE]
+    files = {file.stem: file for file in _PACKAGE.glob("*/prelude/*.lua")}
+    parts = [files[name].read_text("utf-8") for name in _PRELUDE]
     return [block for part in parts for block in part.strip("\n").split("\n\n")]
 
 

@@ -70,30 +70,36 @@ from rota.model.logs import LogRow
 from rota.model.queries import FailedJob, UnfinishedCount, VersionCount
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import VERSION_LINK, Appended, Delivery, Message, Posted, Restart, version_link
-from rota.rules.admission import Costs
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Size
-from rota.rules.pauses import pause_name
+from rota.rules.limits.admission import Costs
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Size
+from rota.rules.queues.pauses import pause_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Dialect
 from rota.stores.base.extended import DETAIL_LENGTH, LockedJob
 from rota.stores.base.gates import TASK_RETENTION, Gate
 from rota.stores.base.waiter import Waiter
-from rota.stores.redis import acl, health, limit_state, reads, records, search, stats, transfer, transitions, workflows
-from rota.stores.redis import lasting_keys as redis_keys
-from rota.stores.redis import logs as redis_logs
+from rota.stores.redis import acl, health, records
 from rota.stores.redis import migrate as redis_migrate
-from rota.stores.redis import schedules as redis_schedules
-from rota.stores.redis.backlogs import backlogs
 from rota.stores.redis.channel import RedisChannel, finish_arguments, finish_result
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.cluster import Cluster
-from rota.stores.redis.insert import insert
+from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.jobs import transitions
+from rota.stores.redis.jobs.insert import insert
 from rota.stores.redis.key_values import RedisKeyValues
-from rota.stores.redis.limit_claims import Admitter
+from rota.stores.redis.keys import store as redis_keys
+from rota.stores.redis.limits import store as limit_state
+from rota.stores.redis.limits.backlogs import backlogs
+from rota.stores.redis.limits.claims import Admitter
+from rota.stores.redis.logs import store as redis_logs
 from rota.stores.redis.pool import Connections, Timeouts
 from rota.stores.redis.previews import RedisPreviews
 from rota.stores.redis.repair import Repair
+from rota.stores.redis.schedules import store as redis_schedules
+from rota.stores.redis.search import find as search
+from rota.stores.redis.search import reads, stats
+from rota.stores.redis.transfer import store as transfer
 from rota.stores.redis.url import read_url
 from rota.stores.redis.watch import RedisWatch
 from rota.stores.shared import transfer_lock

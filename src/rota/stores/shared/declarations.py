@@ -11,7 +11,7 @@ from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import ScheduleKey, WorkerRow
 from rota.model.schedules import Declaration
-from rota.rules.series import DECLARATIONS, position_of
+from rota.rules.history.series import DECLARATIONS, position_of
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 

@@ -10,8 +10,21 @@ from rota._utils.clock import Micros
 from rota._utils.ids import new_id
 from rota.model import Depth, HistoryRange, HistoryRow
 from rota.model.workers import ResourceUsage
-from rota.rules.history import HOUR, INDEX, PENDING, RETENTION, VERSION, Batch, Cell, Index, expire, floor, roll_up, series_name
-from rota.rules.series import RESUMED, USAGE
+from rota.rules.history.rollup import (
+    HOUR,
+    INDEX,
+    PENDING,
+    RETENTION,
+    VERSION,
+    Batch,
+    Cell,
+    Index,
+    expire,
+    floor,
+    roll_up,
+    series_name,
+)
+from rota.rules.history.series import RESUMED, USAGE
 from rota.stores.base import Feature, HistoryStore, Store, supports
 from rota.stores.fallback import extended
 from rota.stores.shared.series import decoded

@@ -10,7 +10,7 @@ from msgspec import json
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import PauseRow
-from rota.rules.series import RESUMED, position_of
+from rota.rules.history.series import RESUMED, position_of
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from rota.model import Claimed, Rotation
-from rota.rules.turns import turn_after
+from rota.rules.limits.turns import turn_after
 
 _MAX_BANDS = 10_000
 

@@ -7,7 +7,7 @@ from zlib import crc32
 from msgspec import Struct, json
 
 from rota._utils.clock import Micros
-from rota.rules.series import STACK_REQUESTS, STACKS
+from rota.rules.history.series import STACK_REQUESTS, STACKS
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
 
 _ROWS = 256

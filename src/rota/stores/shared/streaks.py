@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from rota._utils.ids import new_id
 from rota.errors import StoreUnavailable
 from rota.model import Filter, State
-from rota.rules.series import STREAKS, STREAKS_VERSION, position_of
-from rota.rules.streaks import Streak
+from rota.rules.history.series import STREAKS, STREAKS_VERSION, position_of
+from rota.rules.history.streaks import Streak
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 

@@ -9,7 +9,7 @@ from msgspec import json
 from rota.errors import StoreError
 from rota.model import WorkerRow
 from rota.model.workers import ResourceUsage
-from rota.rules.series import USAGE, position_of
+from rota.rules.history.series import USAGE, position_of
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 

@@ -9,7 +9,7 @@ from msgspec import json
 
 from rota.errors import StoreError
 from rota.model import WorkerRow
-from rota.rules.series import WORKERS
+from rota.rules.history.series import WORKERS
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 

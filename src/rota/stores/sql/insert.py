@@ -11,11 +11,12 @@ from rota.model import Inserted, NewJob
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
-from rota.stores.sql import lasting_keys, rows
-from rota.stores.sql.batches import insert_one_call
+from rota.stores.sql import rows
+from rota.stores.sql.batches.store import insert_one_call
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.debounce import replace_steps
-from rota.stores.sql.links import Linker
+from rota.stores.sql.dependencies.links import Linker
+from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys.debounce import replace_steps
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:

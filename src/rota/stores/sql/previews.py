@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rota.model import Filter, JobRow, Link, State
-from rota.stores.sql import rows, workflows
+from rota.stores.sql import rows
 from rota.stores.sql.database import Database
+from rota.stores.sql.steps import save as workflows
 
 
 class SqlReader:

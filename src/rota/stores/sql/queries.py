@@ -1,6 +1,6 @@
 """Loads the named SQL queries and the migrations.
 
-The `.sql` files in this folder hold the queries that every database runs. Those in a dialect's own package add
+The `.sql` files in this package hold the queries that every database runs. Those in a dialect's `queries` folder add
 queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
 `rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`, and
 `{end.FIELD}` is the index of a field of an `End`.
@@ -46,7 +46,7 @@ _STORES = Path(__file__).parents[1]
 @cache
 def load(dialect: str) -> Mapping[str, str]:
     """Return the text of each query of a dialect, without comments."""
-    files = [*sorted((_STORES / "sql").glob("*.sql")), *sorted((_STORES / dialect).glob("*.sql"))]
+    files = [*sorted((_STORES / "sql").rglob("*.sql")), *sorted((_STORES / dialect / "queries").rglob("*.sql"))]
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
     fragments = {name: text for kind, name, text in sections if kind == "fragment"} | _field_fragments(dialect)
     fragments |= _lists(fragments)

@@ -36,7 +36,7 @@ from rota.model import (
 from rota.model.queries import FailedJob
 from rota.model.workflows import Continuation
 from rota.rules.messages import ID_PREFIX
-from rota.rules.steps import CONTINUED, stored_name
+from rota.rules.steps.names import CONTINUED, stored_name
 from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 from rota.stores.sql.outcomes import End

@@ -73,10 +73,10 @@ from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount, Ver
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import VERSION_LINK, Appended, Delivery, Message, Posted, Restart
 from rota.rules import dependencies
-from rota.rules.admission import Costs
-from rota.rules.keys import spellings
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Size, read_size
+from rota.rules.limits.admission import Costs
+from rota.rules.limits.key_text import spellings
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Size, read_size
 from rota.rules.messages import inbox_name
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Dialect
@@ -85,31 +85,26 @@ from rota.stores.base.gates import Gate
 from rota.stores.base.key_values import KeyValues
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.waiters import Waiters
-from rota.stores.sql import (
-    batches,
-    envelopes,
-    lasting_keys,
-    messages,
-    migrate,
-    reads,
-    retention,
-    rows,
-    signals,
-    transfer,
-    transitions,
-    workflows,
-)
-from rota.stores.sql import schedules as sql_schedules
+from rota.stores.sql import migrate, rows, transitions
+from rota.stores.sql.batches import store as batches
 from rota.stores.sql.channel import SqlChannel, finish_result, round_trip_calls
 from rota.stores.sql.database import Database, Run, run_steps
+from rota.stores.sql.dependencies.links import TAGS
+from rota.stores.sql.dependencies.settle import one_by_one, settle, settle_if_pending
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import add_requests
+from rota.stores.sql.keys import lasting as lasting_keys
 from rota.stores.sql.limits.admit import adjust_costs, admit_jobs, reserve_starts
-from rota.stores.sql.links import TAGS
+from rota.stores.sql.messages import envelopes, signals
+from rota.stores.sql.messages import inbox as messages
 from rota.stores.sql.previews import SqlReader
 from rota.stores.sql.queries import DETAIL, PREVIEW
-from rota.stores.sql.recount import recount
-from rota.stores.sql.settle import one_by_one, settle, settle_if_pending
+from rota.stores.sql.retention import store as retention
+from rota.stores.sql.schedules import store as sql_schedules
+from rota.stores.sql.search import store as reads
+from rota.stores.sql.search.recount import recount
+from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.transfer import store as transfer
 
 _PARTITIONS_PER_JOB = 20
 """Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""

@@ -13,8 +13,8 @@ from rota.model.workflows import Appended
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
-from rota.stores.sql.signals import add_links_call
-from rota.stores.sql.workflows import mark_steps, refusal_steps
+from rota.stores.sql.messages.signals import add_links_call
+from rota.stores.sql.steps.save import mark_steps, refusal_steps
 
 
 def lock_steps() -> Steps[None]:

@@ -12,14 +12,14 @@ from rota.model import FINAL, TRANSITIONS, Adopted, Cause, Changed, Completion, 
 from rota.model.jobs import EXPIRED
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.model.workflows import Restart
-from rota.rules.crashes import SUSPECT_AFTER, may_be_spared, total_losses
 from rota.rules.dependencies import RESTARTED
 from rota.rules.messages import envelope_name
+from rota.rules.retry.crashes import SUSPECT_AFTER, may_be_spared, total_losses
 from rota.stores.base.dialect import Params, Row
 from rota.stores.shared.completion import visible_state, was_requeued
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.links import delete_steps, forget, releasing_ids, reopen_followers, retry_finished
+from rota.stores.sql.dependencies.links import delete_steps, forget, releasing_ids, reopen_followers, retry_finished
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transactional import attempt_state
 

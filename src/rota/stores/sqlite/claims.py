@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from rota.rules.pauses import is_queue_paused
+from rota.rules.queues.pauses import is_queue_paused
 from rota.stores.base.dialect import Row
 from rota.stores.sqlite.queries import Cursor
 

@@ -15,10 +15,10 @@ from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
-from rota.stores.sql.batches import insert_one_call
+from rota.stores.sql.batches.store import insert_one_call
 from rota.stores.sql.database import Connection, Run, Send
+from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached, resolve_skipped
-from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch, Watch

@@ -9,9 +9,9 @@ from typing import cast
 import msgspec
 
 from rota._utils.clock import Micros
-from rota.rules.handover import MAX_DUE_PARTITIONS, Waiting, hand_over
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency, read_size
+from rota.rules.limits.handover import MAX_DUE_PARTITIONS, Waiting, hand_over
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, read_size
 from rota.stores.base.dialect import Params, Row
 from rota.stores.sql.database import Run
 from rota.stores.sql.limits.usage import LockedPartitions, count_usage, partitions_json

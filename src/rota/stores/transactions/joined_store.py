@@ -18,8 +18,8 @@ from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Step
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Database, Run, Send
+from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached
-from rota.stores.sql.links import Linker
 from rota.stores.sql.store import SqlStore
 from rota.stores.sql.transactional import lock_steps
 from rota.stores.sqlite.database import run_call

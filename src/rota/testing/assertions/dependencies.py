@@ -13,7 +13,7 @@ from rota._utils.clock import Micros
 from rota.codec.pending import Pending, Slot, describe_slot, slots_of
 from rota.model import NEVER, Dependency, JobRow, Link
 from rota.model.lasting_keys import LastingKey
-from rota.tasks.outputs import Output
+from rota.tasks.dependencies.outputs import Output
 from rota.tasks.task import Task
 
 

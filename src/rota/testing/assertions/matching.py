@@ -22,10 +22,10 @@ from rota.model import NEVER, Dependency, JobRow, State
 from rota.model.batches import group_in
 from rota.model.context_facts import METADATA
 from rota.rules.options import Options, apply, explicit_options, timeout_in
-from rota.tasks.calls import job_with_outputs
-from rota.tasks.conversion import ForeignTask, as_task
+from rota.tasks.declaration.conversion import ForeignTask, as_task
+from rota.tasks.dependencies.calls import job_with_outputs
+from rota.tasks.dependencies.outputs import Output
 from rota.tasks.named_task import NamedTask
-from rota.tasks.outputs import Output
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
 from rota.testing.assertions.dependencies import LinkedRow, after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr

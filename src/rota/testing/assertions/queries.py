@@ -11,14 +11,15 @@ from rota._utils.clock import Micros
 from rota.app import Rota
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
-from rota.execution.inputs import each_link
+from rota.execution.dependencies import each_link
 from rota.model import AFTER, FINAL, Filter, JobRow, Link, NewJob, State
 from rota.model.jobs import row_of_new
 from rota.model.lasting_keys import KeyName
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
-from rota.stores.sql import lasting_keys, rows
-from rota.stores.sql.workflows import link
+from rota.stores.sql import rows
+from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.steps.save import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.deferred import DeferredInsert
 from rota.stores.transactions.scope import ConnectionScope

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import Again, Claimed, Completion, Dependency, Edit, Inserted, NewJob, Snoozed, State, Succeeded, Transition
 from rota.model.batches import Group, ItemClaim, with_group
-from rota.rules.pauses import pause_name
+from rota.rules.queues.pauses import pause_name
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import (
     BROKEN,

@@ -12,7 +12,7 @@ from rota.rules.limits import Limit
 from rota.stores.base import Store
 from rota.stores.base.gates import Gate
 from rota.testing.contract.helpers import NOW, claim, having, ids, join, new, put, queued, state
-from rota.testing.contract.limit_helpers import admit_all, job, join_worker, mail, succeed
+from rota.testing.contract.limits.helpers import admit_all, job, join_worker, mail, succeed
 from rota.testing.limit_cases import DeclaredLimits
 
 SKIP = {"default": ("new", 'it\'s "new"')}

@@ -26,7 +26,7 @@ from rota.testing.contract.helpers import (
     running,
     state,
 )
-from rota.testing.contract.limit_helpers import (
+from rota.testing.contract.limits.helpers import (
     HELD,
     MAIL,
     ONE,

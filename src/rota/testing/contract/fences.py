@@ -9,9 +9,9 @@ import pytest
 from rota.model import Again, Claimed, Completion, Failure, Link, Report, Start, StartResult, State, Succeeded
 from rota.stores.base import Store
 from rota.stores.fallback import implements
-from rota.testing.contract import limit_helpers as limited
+from rota.testing.contract.dependencies.helpers import after, is_waiting, settle
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, claim, finish, having, join, new, put, queued, row, running
-from rota.testing.contract.workflow_helpers import after, is_waiting, settle
+from rota.testing.contract.limits import helpers as limited
 
 _Stale = Callable[[Store, str, Claimed], object]
 _STALE: Mapping[str, _Stale] = {

@@ -12,8 +12,8 @@ from rota.model import Claimed, ClaimRequest, Failed, JobRow, NewJob, State, Suc
 from rota.model.jobs import FIELDS, Is, fields
 from rota.stores.base import Store
 from rota.testing.contract.helpers import BROKEN, NOW, change, claim, everything, finish, having, join, new, put, row
-from rota.testing.contract.limit_helpers import admit, join_worker, mail
-from rota.testing.contract.transfer import exported, load
+from rota.testing.contract.limits.helpers import admit, join_worker, mail
+from rota.testing.contract.transfer.jobs import exported, load
 
 _TYPES = {name: (*get_args(hint), hint)[0] for name, hint in get_type_hints(JobRow).items()}
 _NEEDS: dict[str, dict[str, Any]] = {"halt": {"sequence": "s"}, "key_waiting": {"key": "k"}}

@@ -23,10 +23,10 @@ from rota.model import (
     Transition,
 )
 from rota.model.workflows import NEVER
-from rota.rules.pauses import ALL_QUEUES
+from rota.rules.queues.pauses import ALL_QUEUES
 from rota.stores.base import Store
 from rota.stores.base.gates import Gate
-from rota.testing.contract import limit_helpers as limited
+from rota.testing.contract.dependencies.helpers import PARKED, after, is_waiting, parked, run_all, settle
 from rota.testing.contract.helpers import (
     BROKEN,
     LEASE,
@@ -47,10 +47,10 @@ from rota.testing.contract.helpers import (
     running,
     state,
 )
-from rota.testing.contract.limit_helpers import MAIL, NONE, ONE
-from rota.testing.contract.signals import LISTENS, OK, waiting_for_ok
-from rota.testing.contract.transfer import exported, load
-from rota.testing.contract.workflow_helpers import PARKED, after, is_waiting, parked, run_all, settle
+from rota.testing.contract.limits import helpers as limited
+from rota.testing.contract.limits.helpers import MAIL, NONE, ONE
+from rota.testing.contract.messages.signals import LISTENS, OK, waiting_for_ok
+from rota.testing.contract.transfer.jobs import exported, load
 
 _MANY = ("default", *map(str, range(30)))
 _SKIP = {"default": ("skipped",)}

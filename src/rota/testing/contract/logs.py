@@ -8,7 +8,7 @@ from rota.model import Claimed, Released, State, Succeeded, Transition
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.stores.base import Store
 from rota.testing.contract.helpers import MINUTE, NOW, change, claim, finish, having, join, running
-from rota.testing.contract.transfer import exported, load
+from rota.testing.contract.transfer.jobs import exported, load
 
 
 def _log(job: Claimed, data: str = '["é\\n"]') -> LogRow:

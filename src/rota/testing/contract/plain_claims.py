@@ -11,7 +11,7 @@ from rota.model import ClaimRequest, Completion, FinishResult, PlainOnly
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.helpers import NOW, ids, put
-from rota.testing.contract.limit_helpers import MAIL, ONE, RATE, admit_all, completion_of, job, join_worker, mail
+from rota.testing.contract.limits.helpers import MAIL, ONE, RATE, admit_all, completion_of, job, join_worker, mail
 
 
 def _claim(

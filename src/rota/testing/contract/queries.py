@@ -27,7 +27,7 @@ from rota.testing.contract.helpers import (
     queued,
     running,
 )
-from rota.testing.contract.limit_helpers import admit, job, join_worker, mail, succeed
+from rota.testing.contract.limits.helpers import admit, job, join_worker, mail, succeed
 
 
 class BoundedCounts:

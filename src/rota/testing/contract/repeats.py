@@ -10,10 +10,10 @@ from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
 from rota.errors import StoreError
 from rota.model import Adopted, Completion, Edit, State, Succeeded, Transition
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Rate
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Rate
 from rota.stores.base import Store
-from rota.testing.contract import limit_helpers as limited
+from rota.testing.contract.dependencies.helpers import parked, settle
 from rota.testing.contract.helpers import (
     MINUTE,
     NOW,
@@ -30,9 +30,9 @@ from rota.testing.contract.helpers import (
     running,
     state,
 )
-from rota.testing.contract.limit_helpers import MAIL, RATE
-from rota.testing.contract.signals import OK, stored, time_out, waiting_for_ok
-from rota.testing.contract.workflow_helpers import parked, settle
+from rota.testing.contract.limits import helpers as limited
+from rota.testing.contract.limits.helpers import MAIL, RATE
+from rota.testing.contract.messages.signals import OK, stored, time_out, waiting_for_ok
 
 
 class Repeats:

@@ -13,7 +13,7 @@ from rota.stores.base import ExtendedStore, Store
 from rota.stores.fallback import extended
 from rota.testing.contract.helpers import MINUTE, NOW, change, everything, having, ids, new, put, queued, row
 from rota.testing.contract.races import concurrently
-from rota.testing.contract.transfer_lock import INCOMING, OUTGOING
+from rota.testing.contract.transfer.lock import INCOMING, OUTGOING
 
 DUE = ScheduleRow("tests.task", "default", "* * * * *", "UTC", "a worker", NOW - 1, NOW, NOW + 10 * MINUTE)
 FIRED = replace(DUE, settled_at=NOW, next_at=NOW + MINUTE, keep_until=NOW + 11 * MINUTE, last_at=NOW, missed=2)

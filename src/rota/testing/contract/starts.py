@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping
 import pytest
 
 from rota.model import Again, Cause, Claimed, Failed, Failure, Outcome, Released, Start, StartResult, State, Transition
-from rota.rules.crashes import has_blame
+from rota.rules.retry.crashes import has_blame
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, having, join, row, running, state
-from rota.testing.contract.transfer import load
+from rota.testing.contract.transfer.jobs import load
 
 RECORDED, LOST, REPEATED = StartResult.RECORDED, StartResult.LOST, StartResult.REPEATED
 _INTERRUPTIONS: Mapping[str, Callable[[Store, str], object]] = {

@@ -12,8 +12,8 @@ from rota._utils.wakeup import Wakeup
 from rota.model import ClaimRequest
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
+from rota.testing.contract.dependencies.helpers import after, settle
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, having, join, new, put, queued, running, state
-from rota.testing.contract.workflow_helpers import after, settle
 
 LONG = 60.0
 """A timeout in seconds that no test should reach: the notification must come much sooner."""

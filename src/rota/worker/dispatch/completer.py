@@ -9,7 +9,7 @@ from contextlib import suppress
 from rota._utils.clock import monotonic_ns
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import DIVERGED_REASON, LOST, Attempt
-from rota.execution.history import HistoryRecorder
+from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.starts import final_outcome
 from rota.model import (
     Again,
@@ -25,8 +25,8 @@ from rota.model import (
     State,
     Succeeded,
 )
-from rota.rules.admission import HORIZON
 from rota.rules.batches import slack_of
+from rota.rules.limits.admission import HORIZON
 from rota.rules.outcomes import is_retained
 from rota.stores.base import Store
 from rota.stores.base.journal import has_links
@@ -34,7 +34,7 @@ from rota.stores.fallback import extended
 from rota.stores.shared.completion import has_succeeded, visible_state
 from rota.tasks import events
 from rota.tasks.app_protocol import App
-from rota.tasks.declarations import kept_of_unknown
+from rota.tasks.declaration.stored import kept_of_unknown
 from rota.worker.hooks import HookThread
 
 log = logging.getLogger("rota")

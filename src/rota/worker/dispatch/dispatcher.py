@@ -19,28 +19,28 @@ from rota._utils.wakeup import Wakeup
 from rota.codec import kind_and_message, message_of
 from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution.attempt import LOST, NOBODY, Attempt
-from rota.execution.history import HistoryRecorder
+from rota.execution.history.recorder import HistoryRecorder
 from rota.model import ClaimRequest, FinishResult
 from rota.stores.base import Store, WorkerChannel
 from rota.tasks.app_protocol import App
-from rota.tasks.limits import LimitRegistry
+from rota.tasks.limits.registry import LimitRegistry
 from rota.worker import primitives
 from rota.worker.backoff import FATAL_TRIES, Backoff
-from rota.worker.batch_filler import BatchFiller
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
 from rota.worker.dispatch.claims import Claims, PlainClaims
 from rota.worker.dispatch.completer import Completer, EndedAttempt
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
-from rota.worker.dispatch.limit_claims import LimitClaims
-from rota.worker.dispatch.limit_prefetch import PrefetchCheck
+from rota.worker.dispatch.limits.claims import LimitClaims
+from rota.worker.dispatch.limits.prefetch import PrefetchCheck
 from rota.worker.dispatch.poller import Poller
 from rota.worker.dispatch.quarantine import CHECK_INTERVAL
 from rota.worker.dispatch.reconciler import Reconciler
 from rota.worker.dispatch.timeouts import Timeouts
 from rota.worker.dispatch.transactional import TransactionalCompletions
 from rota.worker.hooks import HookThread
-from rota.worker.job_logs import JobLogs
 from rota.worker.liveness import Liveness
+from rota.worker.logs import JobLogs
 from rota.worker.registration import Registration
 from rota.worker.shutdown import Shutdown, release_jobs
 from rota.worker.slots import Slots

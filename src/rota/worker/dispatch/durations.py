@@ -9,7 +9,7 @@ from operator import attrgetter
 from rota._utils.clock import SECOND
 from rota.execution.attempt import Attempt
 from rota.model import Completion
-from rota.rules.prefetch import MAX_WAIT_SECONDS, MeanDuration, count_starting_in_time
+from rota.rules.workers.prefetch import MAX_WAIT_SECONDS, MeanDuration, count_starting_in_time
 from rota.worker.dispatch.completer import EndedAttempt
 from rota.worker.slots import Slots
 

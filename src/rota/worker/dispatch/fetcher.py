@@ -13,12 +13,12 @@ from rota.execution.attempt import Attempt, begin_waiting
 from rota.execution.host import host_of
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Completion, Handover, Permits, PlainOnly, Released
 from rota.rules.outcomes import unknown_task_outcome
-from rota.rules.prefetch import MAX_WAIT_SECONDS, Prefetch
 from rota.rules.versions import is_newer, newer_job_outcome
+from rota.rules.workers.prefetch import MAX_WAIT_SECONDS, Prefetch
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import EndedAttempt
 from rota.worker.dispatch.durations import TaskDurations
-from rota.worker.dispatch.limit_prefetch import LimitPrefetch
+from rota.worker.dispatch.limits.prefetch import LimitPrefetch
 from rota.worker.dispatch.poller import Poller
 from rota.worker.dispatch.quarantine import Quarantine
 from rota.worker.hooks import HookThread

@@ -8,14 +8,14 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Rotation
-from rota.rules.prefetch import MAX_CLAIM_BYTES
+from rota.rules.workers.prefetch import MAX_CLAIM_BYTES
 from rota.stores.base import Store
 from rota.stores.base.workers import SelectiveWakeups
 from rota.worker.dispatch.foreign_tasks import ForeignTasks
 from rota.worker.dispatch.frequency import Frequency
+from rota.worker.dispatch.limits.turns import Turns
 from rota.worker.dispatch.promoter import Promoter
 from rota.worker.dispatch.queue_set import REFRESH_INTERVAL, QueueSet
-from rota.worker.dispatch.turns import Turns
 from rota.worker.registration import Registration
 
 _RECHECK_DELAYS = (0.02, 0.2, 1.0)

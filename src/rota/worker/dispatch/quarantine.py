@@ -1,4 +1,4 @@
-"""The quarantine, which keeps jobs that were repeatedly lost with a worker apart. See `rota.rules.crashes`."""
+"""The quarantine, which keeps jobs that were repeatedly lost with a worker apart. See `rota.rules.retry.crashes`."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from operator import attrgetter
 from rota._utils.clock import SECOND, monotonic, monotonic_ns
 from rota.execution.attempt import Attempt
 from rota.model import Released
-from rota.rules.crashes import SUSPECT_AFTER, losses_of, max_suspects, runs_alone
-from rota.rules.pauses import is_paused
+from rota.rules.queues.pauses import is_paused
+from rota.rules.retry.crashes import SUSPECT_AFTER, losses_of, max_suspects, runs_alone
 from rota.worker.dispatch.completer import EndedAttempt
 from rota.worker.dispatch.poller import Poller
 from rota.worker.shutdown import Shutdown, release_jobs

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 
 from rota._utils.clock import SECOND, Micros
-from rota.rules.pauses import ALL_QUEUES, is_queue_paused, paused_tasks
+from rota.rules.queues.pauses import ALL_QUEUES, is_queue_paused, paused_tasks
 from rota.stores.base import Store
 from rota.stores.base.workers import HeldQueues
 

@@ -11,7 +11,7 @@ from rota.execution.attempt import Attempt
 from rota.model import HeartbeatResult, Report
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
-from rota.worker.batch_filler import BatchFiller
+from rota.worker.batches import BatchFiller
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.transactional import TransactionalCompletions, is_finished
 from rota.worker.registration import Registration

@@ -18,7 +18,7 @@ from rota.execution.outcomes import conclude, timed_out
 from rota.model import Outcome
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial
-from rota.rules.retry_policies import never
+from rota.rules.retry.policies import never
 from rota.worker import primitives
 from rota.worker.slots import Slots
 

@@ -25,8 +25,8 @@ from rota._utils.loops import EventLoop, running_loop
 from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
-from rota.rules.queue_choice import QueuesOption, SlotsOption, choose_queues, slots_by_queue
-from rota.tasks.environment import Environment
+from rota.rules.queues.choice import QueuesOption, SlotsOption, choose_queues, slots_by_queue
+from rota.tasks.resources.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
 from rota.worker.embedded.sigterm import SigtermHandler

@@ -16,7 +16,7 @@ from rota.execution.outcomes import failed_to_run
 from rota.execution.perform import aperform
 from rota.execution.starts import needs_record
 from rota.model import Again, Failed, Outcome, Released
-from rota.tasks.environment import Environment
+from rota.tasks.resources.environment import Environment
 from rota.worker.runners.loop_watchdog import LoopOwner, LoopWatchdog
 from rota.worker.slots import Slots
 

@@ -25,7 +25,7 @@ from rota.execution.perform import aperform
 from rota.execution.stacks import gc_paused
 from rota.model import Released
 from rota.tasks.current_job import entered
-from rota.tasks.environment import Environment
+from rota.tasks.resources.environment import Environment
 from rota.worker.slots import Slots
 
 log = logging.getLogger("rota")

@@ -14,7 +14,7 @@ from rota.stores import open_store
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, new, put, running
-from rota.testing.contract.limit_helpers import admit, job, join_worker, mail
+from rota.testing.contract.limits.helpers import admit, job, join_worker, mail
 from support.redis_servers import RedisServer
 
 DAY = 24 * 60 * MINUTE

@@ -8,7 +8,7 @@ from redis import Redis
 from rota.model import Completion, Filter, Report, State, Succeeded, Transition
 from rota.stores.base import Store
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, ids, join, new, put, queued, running, state
-from rota.testing.contract.limit_helpers import admit, admit_all, completion_of, job, join_worker, mail, running_and_held
+from rota.testing.contract.limits.helpers import admit, admit_all, completion_of, job, join_worker, mail, running_and_held
 from stores.redis.repair.damage import (
     DAY,
     LONG,

@@ -13,7 +13,7 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.redis import repair
 from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, finish, ids, join, new, put, running, state
-from rota.testing.contract.limit_helpers import admit_all, completion_of, job, join_worker, mail, running_and_held
+from rota.testing.contract.limits.helpers import admit_all, completion_of, job, join_worker, mail, running_and_held
 from stores.redis.repair.damage import (
     DAY,
     FEW,

@@ -16,8 +16,8 @@ from rota._utils.formats import plural
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change, enqueued_by
 from rota.admin.counts import all_counts
+from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.failures import groups_among
-from rota.admin.followers import cancelled_followers
 from rota.admin.jobs import BATCH_SIZE, Where, dismiss_pruned, find_all
 from rota.admin.records import changed_record
 from rota.admin.search import Search, all_matches
@@ -33,7 +33,7 @@ from rota.codec.text import one_line, visible
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 _REPORT_EVERY = 10 * BATCH_SIZE
 """Jobs between progress lines when stderr is not a terminal."""

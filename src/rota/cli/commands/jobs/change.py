@@ -16,10 +16,10 @@ from rota._utils.ids import is_id
 from rota.admin.arguments import edited_payload, fields_of_job, retry_edited
 from rota.admin.audit import PAST_TENSE
 from rota.admin.bulk import BulkChange, Change
-from rota.admin.followers import cancelled_again
+from rota.admin.dependencies.followers import cancelled_again
 from rota.admin.jobs import where
 from rota.admin.search import Search, all_matches
-from rota.admin.waits import steps_of
+from rota.admin.steps.waits import steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import (
     BulkOptions,
@@ -47,7 +47,7 @@ from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, T
 from rota.model.states import WAITING
 from rota.rules.options import edit_of
 from rota.stores.previews import previews
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 _DEFAULT_STATES: dict[Transition, tuple[State, ...]] = {
     Transition.RETRY: (State.FAILED,),

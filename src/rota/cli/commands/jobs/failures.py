@@ -18,7 +18,7 @@ from rota.cli.output.tables import Column, name_column, write_table
 from rota.codec.text import one_line
 from rota.rules.error_groups import public_name
 from rota.stores.previews import previews
-from rota.tasks.redaction import Redactor
+from rota.tasks.redaction.values import Redactor
 
 _COLUMNS = (
     Column("group"),

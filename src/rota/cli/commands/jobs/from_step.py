@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from rota._utils.formats import plural
-from rota.admin.followers import cancelled_followers
+from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.records import step_record
-from rota.admin.retry_plan import RetryPlan, retry_plan
+from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import confirm
 from rota.cli.output.console import echo

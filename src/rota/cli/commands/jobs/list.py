@@ -12,10 +12,11 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota._utils.formats import elapsed, format_duration, plural
 from rota.admin.audit import records_of_job
-from rota.admin.calls import last_call
+from rota.admin.batches import last_call
 from rota.admin.jobs import find, where
-from rota.admin.lasting_keys import key_of
-from rota.admin.messages import Unread, unread_of
+from rota.admin.keys import key_of
+from rota.admin.messages.inbox import Unread, unread_of
+from rota.admin.messages.signal_waits import WaitGroup, all_waits, read_waits
 from rota.admin.records import (
     attempt_record,
     audit_record,
@@ -29,8 +30,7 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.search import all_matches
-from rota.admin.signal_waits import WaitGroup, all_waits, read_waits
-from rota.admin.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
+from rota.admin.steps.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
 from rota.cli.commands.jobs.explain import explain
@@ -54,11 +54,11 @@ from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.model.legacy_causes import cancelled_by
 from rota.model.signal_waits import SignalWait
-from rota.rules.prefetch import is_starting
+from rota.rules.workers.prefetch import is_starting
 from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
-from rota.tasks.redaction import Redactor, masked_json
-from rota.tasks.saved_steps import SavedStep
+from rota.tasks.redaction.values import Redactor, masked_json
+from rota.tasks.steps.saved import SavedStep
 
 _COLUMNS = (
     Column("id"),

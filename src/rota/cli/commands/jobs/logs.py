@@ -15,8 +15,8 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import write_json
-from rota.rules.job_logs import LEVELS, LogLine, matches
-from rota.tasks.redaction import Redactor
+from rota.rules.logs import LEVELS, LogLine, matches
+from rota.tasks.redaction.values import Redactor
 
 _POLL_INTERVAL = 0.5
 _COLOURS = {"WARNING": "yellow", "ERROR": "red", "CRITICAL": "red"}

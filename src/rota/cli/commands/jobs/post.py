@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from rota.admin.messages import check_message
+from rota.admin.messages.inbox import check_message
 from rota.cli.audit import audit
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app

@@ -9,7 +9,7 @@ from msgspec import Struct
 from msgspec.structs import asdict, astuple
 
 from rota._utils.clock import SECOND, Micros, monotonic
-from rota.admin.calls import running_jobs
+from rota.admin.batches import running_jobs
 from rota.admin.counts import unfinished_by_queue
 from rota.admin.limits import list_limits
 from rota.admin.queues import Queue, build_queues
@@ -17,7 +17,7 @@ from rota.admin.records import iso_timestamp, job_record, limit_record, queue_re
 from rota.app import Rota
 from rota.cli.loader.options import current_time
 from rota.model import JobRow, State, Throughput, Unfinished, WorkerRow
-from rota.rules.limit_status import LimitStatus
+from rota.rules.limits.status import LimitStatus
 from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 

@@ -28,7 +28,7 @@ from rota.django.aliases import AppLoader, get_alias, rota_aliases
 from rota.django.checks import check_options, check_pools
 from rota.django.framework import LOGGERS
 from rota.errors import ConfigError
-from rota.rules.queue_choice import choose_queues, read_queues, write_queues
+from rota.rules.queues.choice import choose_queues, read_queues, write_queues
 
 log = logging.getLogger("rota")
 _LOG_LEVELS = {0: "warning", 2: "debug", 3: "debug"}

@@ -11,9 +11,20 @@ from functools import partial
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
-from rota.rules.admission import HORIZON, LEAD, RETRY_HORIZON, Candidate, Costs, Usage, adjust, admit, size_of, starts_until
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency, Rate
+from rota.rules.limits.admission import (
+    HORIZON,
+    LEAD,
+    RETRY_HORIZON,
+    Candidate,
+    Costs,
+    Usage,
+    adjust,
+    admit,
+    size_of,
+    starts_until,
+)
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, Rate
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call
 from rota.stores.shared.chunks import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR

@@ -13,9 +13,9 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Claimed, Permits, Reserved
-from rota.rules.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, size_of
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Concurrency, Rate, Size
+from rota.rules.limits.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, size_of
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, Rate, Size
 from rota.stores.base.dialect import Call, Row
 from rota.stores.base.limits import has_costs
 from rota.stores.shared.chunks import CANDIDATE_BATCH, first_batch

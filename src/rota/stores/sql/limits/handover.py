@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import ClaimRequest, Completion, Handover
-from rota.rules.handover import MAX_DUE_PARTITIONS
+from rota.rules.limits.handover import MAX_DUE_PARTITIONS
 from rota.stores.base.dialect import Call
 from rota.stores.sql.rows import as_json, claim_bounds
 

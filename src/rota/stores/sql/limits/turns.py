@@ -16,8 +16,8 @@ from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
 from rota.model import Claimed, ClaimRequest, Rotation
-from rota.rules.limit_partitions import Partition
-from rota.rules.turns import Entry, by_key, by_weight
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.turns import Entry, by_key, by_weight
 from rota.stores.base.dialect import Call, Row
 from rota.stores.sql.database import Send
 from rota.stores.sql.limits.usage import AdmissionContext, partitions_json

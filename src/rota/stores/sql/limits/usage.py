@@ -9,10 +9,10 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import ClaimRequest, Reserved
-from rota.rules import admission
-from rota.rules.admission import Usage, count_threshold, size_of
-from rota.rules.limit_partitions import Partition
-from rota.rules.limit_sizes import Size, read_size
+from rota.rules.limits import admission
+from rota.rules.limits.admission import Usage, count_threshold, size_of
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Row
 from rota.stores.sql.database import Send

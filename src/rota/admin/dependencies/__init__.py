@@ -1,0 +1,1 @@
+"""Reads and retries the jobs around a job."""

@@ -1,0 +1,216 @@
+"""Retries jobs together with their followers: the dependent jobs that were cancelled because of them."""
+
+from __future__ import annotations
+
+import logging
+import math
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
+from functools import partial
+
+from msgspec import Struct
+
+from rota._utils.clock import Micros, monotonic
+from rota._utils.ids import is_id
+from rota.admin.jobs import BATCH_SIZE, change
+from rota.admin.steps.restarts import check_step
+from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
+from rota.model.legacy_causes import cancelled_by
+from rota.rules.steps.restarts import check_from_step
+from rota.stores.base import Feature, Store, WorkflowStore, supports
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+
+log = logging.getLogger("rota")
+
+_SETTLE_SECONDS = 10.0
+_MAX_LISTED = 3
+"""The most ids that the command for reviving followers lists."""
+_MAX_CASCADE = 1_000
+"""The most jobs that are read to find the beginning of a cascade."""
+_DEAD = (None, State.FAILED, State.CANCELLED)
+
+Commit = Callable[[Callable[[], list[Changed]], Collection[State], Container[str]], list[Changed]]
+"""Runs a transaction. It also receives the states to which that is restricted, and the ids that are followers."""
+
+
+class Stranded(Struct, frozen=True):
+    """The followers that a retry left cancelled."""
+
+    jobs: int = 0
+    """How many there are, through all levels."""
+    first: Sequence[str] = ()
+    """The ids of those that were cancelled directly because of a retried job, if they are known."""
+    blocked_by: Sequence[str] = ()
+    """The ids of the parents that cancelled revived followers again."""
+
+    @property
+    def advice(self) -> str:
+        """Their number, and the command that revives them.
+
+        >>> Stranded(2, ["A"]).advice
+        '2 followers stay cancelled: revive them with `rota jobs retry A --followers`'
+        """
+        if self.blocked_by:
+            count, they = ("1 job was", "it depends") if self.jobs == 1 else (f"{self.jobs:,} jobs were", "each depends")
+            more = " …" if len(self.blocked_by) > _MAX_LISTED else ""
+            return (
+                f"{count} cancelled again, because {they} on a job that did not succeed. Retry the cause too: "
+                f"`rota jobs retry {' '.join(self.blocked_by[:_MAX_LISTED])}{more} --followers`"
+            )
+        count, them = ("1 follower stays", "it") if self.jobs == 1 else (f"{self.jobs:,} followers stay", "them")
+        which = " ".join(self.first) if 0 < len(self.first) <= _MAX_LISTED else "--stranded"
+        return f"{count} cancelled: revive {them} with `rota jobs retry {which} --followers`"
+
+
+def retry_with_followers(
+    store: Store,
+    ids: Sequence[str],
+    now: Micros | None,
+    only: Collection[State] = (),
+    *,
+    fresh: bool = False,
+    from_step: str | None = None,
+    keep_signals: bool = False,
+    commit: Commit = lambda run, only, followers: run(),
+) -> tuple[list[Changed], list[Changed]]:
+    """Retry these jobs and their cancelled followers. Return a result for each id, and one for each follower.
+
+    Jobs are retried in the order in which they were enqueued. That keeps the order of a sequence, and a job that is retried
+    while a parent is still cancelled would be cancelled again. If `only` is given, those of `ids` that are in other states are
+    left unchanged, and so are their followers. The other options apply to `ids`, not to the followers.
+    """
+    check_from_step(from_step, fresh, keep_signals)
+    if from_step is not None:
+        check_step(store, ids, from_step, only, keep_signals)
+    if fresh:
+        extended(store, needs="retry_fresh")
+    _settle(store, now)
+    edges, causes = cancelled_followers(store, ids)
+    results = {id: Changed(id, None, None) for id in ids}
+    batch: dict[str, bool] = {}  # by id, whether the job has a key, for which its retry may be refused
+
+    def flush() -> None:
+        given = any(id not in causes for id in batch)
+        revived = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
+        states = (only and (*only, *revived)) if given else revived
+        step, keep = (from_step, keep_signals) if given else (None, False)
+        run = partial(change, store, Transition.RETRY, list(batch), FINAL, now, states, fresh=fresh and given)
+        results.update((each.id, each) for each in commit(partial(run, from_step=step, keep_signals=keep), states, causes))
+        batch.clear()
+
+    for _, id, state, keyed in sorted((row.created_at, row.id, row.state, row.key is not None) for row in _rows(store, edges)):
+        cause = causes.get(id)
+        if cause is None and only and state not in only:
+            results[id] = Changed(id, state, state)
+            continue
+        mixed = (fresh or from_step is not None) and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        if len(batch) == BATCH_SIZE or mixed or (cause is not None and batch.get(cause)):
+            flush()
+        if cause is None or cause in batch or (cause in results and results[cause].after not in _DEAD):
+            batch[id] = keyed
+    if batch:
+        flush()
+    return [results[id] for id in ids], [each for id, each in results.items() if id in causes]
+
+
+def cancelled_followers(
+    store: Store, ids: Sequence[str], most: float = math.inf
+) -> tuple[dict[str, list[str]], dict[str, str]]:
+    """Find the jobs that were cancelled because of these, through all levels.
+
+    Returns the cancelled followers of each job, given or found, and the parent that cancelled each one that was found. Stops
+    once `most` followers have been read.
+    """
+    edges: dict[str, list[str]] = {id: [] for id in ids}
+    causes: dict[str, str] = {}
+    blamed: dict[str, str | None] = {}
+    level = [id for id in edges if is_id(id)]
+    while level:
+        parents, level = [id for batch in _batches(level) for id in extended(store).followed(batch)], []
+        for parent in parents:
+            for page in _follower_pages(extended(store), parent):
+                if unread := [id for id in page if id not in blamed]:
+                    blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in previews(store).get(unread)}
+                edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
+                for id in page:
+                    if blamed[id] == parent and id not in edges:
+                        edges[id], causes[id] = [], parent
+                        level.append(id)
+                if len(blamed) >= most:
+                    return edges, causes
+    return edges, causes
+
+
+def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
+    """Return the followers that are cancelled after these jobs were retried, with these of their followers."""
+    retried = list(retried)
+    again = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
+    if followers_again := cancelled_again(store, revived):
+        return _blocked(again | followers_again)
+    causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])[1]
+    if again and not causes:
+        return _blocked(again)
+    return Stranded(len(causes), sorted(id for id, parent in causes.items() if parent not in causes))
+
+
+def warn_of_stranded(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> None:
+    """Log a warning if a retry has left followers cancelled."""
+    if (stranded := stranded_by(store, retried, revived)).jobs:
+        log.warning("%s; `retry(followers=True)` retries a job together with its followers", stranded.advice)
+
+
+def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
+    """Return the ids of those of these jobs that were cancelled because of a parent which has been retried since."""
+    causes = {row.id: parent for row in rows if (parent := cancelled_by(row))}
+    states = {row.id: row.state for row in _rows(store, set(causes.values()))}
+    states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := extended(store).kept_outcome(id))}
+    return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
+
+
+def first_cause(store: Store, job: JobRow) -> str | None:
+    """Return the id of the job that began the cascade in which this one was cancelled, if the whole chain is still stored."""
+    row = job
+    for _ in range(_MAX_CASCADE):
+        if (parent := cancelled_by(row)) is None:
+            return None if row is job else row.id
+        if not (found := previews(store).get([parent])):
+            break
+        [row] = found
+    return None
+
+
+def cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:
+    """Return the retried jobs that a parent has cancelled again, each with that parent."""
+    return {row.id: parent for row in _rows(store, _restarted(changed)) if (parent := cancelled_by(row))}
+
+
+def _blocked(again: dict[str, str]) -> Stranded:
+    return Stranded(len(again), blocked_by=sorted({parent for parent in again.values() if parent not in again}))
+
+
+def _restarted(changed: Iterable[Changed]) -> list[str]:
+    return [each.id for each in changed if each.before in FINAL and each.after in UNFINISHED]
+
+
+def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
+    return (row for batch in _batches([id for id in ids if is_id(id)]) for row in previews(store).get(batch))
+
+
+def _settle(store: Store, now: Micros | None) -> None:
+    """Finish the cancellations that no worker has passed on yet. They would otherwise arrive after the retry."""
+    deadline = monotonic() + _SETTLE_SECONDS
+    while supports(store, Feature.WORKFLOWS) and monotonic() < deadline:
+        promoted = store.promote(BATCH_SIZE, now)
+        if not promoted.settled or promoted.next_in != 0:
+            return
+
+
+def _follower_pages(flows: WorkflowStore, parent: str) -> Iterator[list[str]]:
+    page = flows.followers(parent, BATCH_SIZE)
+    while page:
+        yield page
+        page = flows.followers(parent, BATCH_SIZE, page[-1]) if len(page) == BATCH_SIZE else []
+
+
+def _batches(ids: list[str]) -> Iterator[list[str]]:
+    return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))

@@ -1,0 +1,118 @@
+"""Which alerts stay open although the check no longer reports their problem, because nothing shows that it has ended."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container, Sequence
+
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.admin.counts import due_counts, unfinished_counts
+from rota.admin.failures import read_retrying
+from rota.admin.health.alerts.rules import Finding
+from rota.admin.health.problems.failures import is_idle_after_failures
+from rota.admin.health.problems.hangs import GRACE
+from rota.admin.health.problems.kinds import Problem, ProblemKind
+from rota.admin.health.problems.schedules import MAX_DUE
+from rota.admin.schedules import due_stored
+from rota.model import Count, WorkerRow
+from rota.rules.explain.occupancy import able_workers
+from rota.rules.queues.pauses import is_paused
+from rota.rules.schedules.runs import overdue
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.stores.shared.streaks import read_streaks
+
+
+class Evidence(Struct, frozen=True):
+    """The state of a store just after a check."""
+
+    now: Micros
+    problems: Sequence[Problem]
+    counts: Sequence[Count]
+    """Of the unfinished jobs."""
+    live: Sequence[WorkerRow]
+    paused: Collection[str]
+    locked: bool
+    """Whether a transfer has locked the store."""
+    halted: Container[str]
+    """Those of the alerts' jobs that still halt their sequence."""
+    overdue: Container[str]
+    """The tasks that have an overdue stored schedule."""
+    idle: Container[str]
+    """Those of the alerts' tasks that have had no job to show that their outage has ended."""
+
+
+def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
+    """Return whether a problem that the check has not found may still exist."""
+    now, live = evidence.now, evidence.live
+    own = [each for each in evidence.counts if finding.queue in ("", each.queue) and finding.task in ("", each.task)]
+    due = due_counts(own, now)
+    if evidence.locked:  # the check then reports only the lock and the store's warnings
+        return finding.name in set(ProblemKind) - {ProblemKind.STORE}
+    match finding.name:
+        case ProblemKind.UNKNOWN_TASK | ProblemKind.TASK_VERSION:
+            return any(is_paused(each, evidence.paused) or not able_workers(each.queue, each.task, live, now) for each in own)
+        case ProblemKind.UNSERVED_QUEUE:
+            # Once the last worker has gone, one problem stands for all queues.
+            return not live and any(not is_paused(each, evidence.paused) for each in due)
+        case ProblemKind.SCHEDULE:
+            found = {each.identity for each in evidence.problems if each.trouble is ProblemKind.SCHEDULE}
+            if not finding.task:  # saved by Rota 0.3, where one problem stood for all schedules
+                return bool(found)
+            # Once its last worker has gone, an overdue stored schedule is only a warning within its queue's limit.
+            return finding.identity in found and finding.task in evidence.overdue
+        case ProblemKind.FAILING if finding.task in evidence.idle:
+            return True
+        case ProblemKind.WAITING:
+            # A backlog that is about to end is only a warning, but its limit is still exceeded.
+            return any(each.identity == finding.identity for each in evidence.problems)
+        case ProblemKind.SEQUENCE:
+            return finding.job in evidence.halted
+        case (
+            ProblemKind.FAILING
+            | ProblemKind.EXPIRING
+            | ProblemKind.CRASHING
+            | ProblemKind.STOPPED_SCHEDULE
+            | ProblemKind.STUCK_QUEUE
+            | ProblemKind.BACKLOG
+        ):
+            # These show only while a worker tries the jobs.
+            grace = GRACE if finding.name == ProblemKind.STUCK_QUEUE else 0
+            workers = [worker for worker in live if now - worker.started_at >= grace]
+            return bool(due) and not any(able_workers(each.queue, each.task, workers, now) for each in due)
+        case _:
+            return False
+
+
+def unjudged(store: Store, findings: Sequence[Finding], problems: Sequence[Problem], now: Micros | None) -> list[Finding]:
+    """Return those of an earlier round's findings whose problem may still exist. Reads nothing if all were found again."""
+    found = {(each.identity, each.severity) for each in problems}
+    if not (missing := [each for each in findings if (each.identity, each.severity) not in found]):
+        return []
+    current = store.vitals().now if now is None else now
+    heads = [each.job for each in missing if each.name == ProblemKind.SEQUENCE and each.job]
+    evidence = Evidence(
+        current,
+        problems,
+        unfinished_counts(store, current),
+        [worker for worker in store.workers() if worker.lease_until > current and not worker.crashed],
+        store.paused(current).queues,
+        extended(store).sealed() is not None,
+        {job.id for job in previews(store).get(heads) if job.halted} if heads else (),
+        _overdue_tasks(store, current) if any(each.name == ProblemKind.SCHEDULE for each in missing) else (),
+        _idle_tasks(store, {each.task for each in missing if each.name == ProblemKind.FAILING}, current),
+    )
+    return [each for each in missing if is_unjudged(each, evidence)]
+
+
+def _overdue_tasks(store: Store, now: Micros) -> set[str]:
+    return {each.job.task for each in due_stored(store, MAX_DUE, now) if overdue(each.state, now)}
+
+
+def _idle_tasks(store: Store, tasks: Collection[str], now: Micros) -> set[str]:
+    if not tasks:
+        return set()
+    streaks, retrying = read_streaks(store), read_retrying(store) or ()
+    return {task for task in tasks if task in streaks and is_idle_after_failures(streaks[task], retrying, now)}

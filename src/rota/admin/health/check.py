@@ -1,0 +1,237 @@
+"""Runs a health check: reads the store, and collects what the modules of `problems` find."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Container, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.admin.counts import DUE_STATES, due_counts, since_resume, unfinished_counts
+from rota.admin.failures import FailingJobs, read_failures, read_retrying
+from rota.admin.health.problems.dependencies import sequence_heads, stranded_among, stranded_followers, stuck_sequence
+from rota.admin.health.problems.failures import MAX_EXAMINED, crashing_jobs, find_outages
+from rota.admin.health.problems.hangs import find_hangs
+from rota.admin.health.problems.kinds import Problem, ProblemKind
+from rota.admin.health.problems.queues import (
+    excused_waits,
+    growing_backlogs,
+    long_pauses,
+    long_waits,
+    unserved_queues,
+)
+from rota.admin.health.problems.schedules import (
+    MAX_DUE,
+    current_schedules,
+    find_stopped_schedules,
+    overdue_schedules,
+    own_queues,
+    unserved_schedules,
+)
+from rota.admin.health.problems.stalls import stalled_worker, stalled_workers
+from rota.admin.health.problems.store import store_warning, transfer_locked, unconfirmed_jobs
+from rota.admin.health.problems.tasks import awaited_versions, unknown_tasks
+from rota.admin.health.problems.workers import (
+    crashed_workers,
+    expired_leases,
+    expired_workers,
+    failed_pruning,
+    mixed_versions,
+    unstored_outcomes,
+)
+from rota.admin.health.wait_limits import STARTUP_GRACE, WaitLimits
+from rota.admin.schedules import due_stored, stored_samples
+from rota.model import (
+    Count,
+    Filter,
+    JobRow,
+    PauseRow,
+    ScheduleKey,
+    ScheduleRow,
+    State,
+    StoredSchedule,
+    StoreWarning,
+    TransferLock,
+    WorkerRow,
+)
+from rota.model.queries import FailedJob, VersionCount
+from rota.rules.explain.occupancy import Stall, TaskTraits
+from rota.rules.keys.pending_requests import PENDING, is_pending
+from rota.rules.queues.pauses import is_paused
+from rota.rules.schedules.runs import new_schedule, overdue
+from rota.stores.base import Feature, Store, supports
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.stores.shared.resumes import resume_times
+from rota.stores.shared.streaks import read_streaks
+from rota.tasks.schedules.registry import ScheduleRegistry
+
+_MAX_COUNTED = 500
+"""The most running jobs that are counted for each worker whose lease has expired."""
+_MAX_UNCONFIRMED = 1_000
+"""The most jobs that are examined for being left pending by a request."""
+
+
+def check(
+    store: Store,
+    max_wait: WaitLimits,
+    now: Micros | None,
+    max_pause: Micros | None = None,
+    registry: ScheduleRegistry | None = None,
+    ignore: Container[str] = (),
+    counts: Sequence[Count] | None = None,
+    *,
+    long_lived: bool = False,
+) -> list[Problem]:
+    """Return the problems that `rota.admin.health.problems.kinds` finds. A `max_pause` of `None` disables that check.
+
+    Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
+    A `long_lived` process may have missed a deploy, so the workers' schedules replace those in its `registry`.
+    """
+    health = store.vitals()
+    if StoreWarning.DISK_FULL not in ignore and (full := extended(store).full_disk()):
+        health = replace(health, warnings=[full, *health.warnings], names={**health.names, full: StoreWarning.DISK_FULL})
+    current = health.now if now is None else now
+    workers = store.workers()
+    running = {
+        worker.id: len(previews(store).find(Filter((State.RUNNING,), worker=worker.claims_as), _MAX_COUNTED))
+        for worker in expired_workers(workers, current)
+    }
+    counts = unfinished_counts(store, current) if counts is None else counts
+    pauses, lock = store.pauses(), extended(store).sealed()
+    if max_wait.by_queue or any(current - count.oldest >= STARTUP_GRACE for count in due_counts(counts, current)):
+        counts = since_resume(counts, resume_times(store, pauses, current))
+    _, schedules = store.schedules(now)
+    queues = own_queues(registry)
+    declared = set(queues)
+    if long_lived:
+        declared = current_schedules(store, schedules, registry, workers, current)
+        schedules = [row for row in schedules if (row.task, row.name) in declared]
+    if registry is not None:  # a schedule whose end has passed needs no worker to register it
+        unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
+        declared -= {key for key in unseen if new_schedule(key[0], registry.entries[key].cron, "", current).ended}
+    for row in schedules if max_wait.by_queue else ():
+        if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
+            queues.setdefault((row.task, row.name), defaults.queue)
+    locked: dict[tuple[str, str], list[Micros]] = {}
+    late = [count for count in due_counts(counts, current) if max_wait.is_exceeded(count.queue, current - count.oldest)]
+    if late:
+        for job in extended(store).locked_jobs():
+            locked.setdefault((job.queue, job.task), []).append(job.due)
+    found = problems(
+        counts,
+        workers,
+        running,
+        health.warnings,
+        max_wait,
+        current,
+        pauses,
+        max_pause,
+        lock,
+        schedules,
+        declared,
+        health.names,
+        locked=locked,
+        stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, MAX_DUE, now), *stored_samples(store)],
+        stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
+        versions=[] if ProblemKind.TASK_VERSION in ignore else extended(store).version_counts(),
+        queues=queues,
+        excused=excused_waits(store, late, counts, max_wait, current),
+    )
+    if lock is None and ProblemKind.UNCONFIRMED not in ignore and any(count.state is State.SCHEDULED for count in counts):
+        ids = extended(store).scheduled_at(PENDING, _MAX_UNCONFIRMED)
+        found += unconfirmed_jobs(list(filter(is_pending, previews(store).get(ids)))) if ids else []
+    return [problem for problem in found if problem.name not in ignore]
+
+
+def check_jobs(
+    store: Store,
+    now: Micros | None,
+    ignore: Container[str] = (),
+    counts: Sequence[Count] | None = None,
+    failing: FailingJobs | None = None,
+    tasks: Mapping[str, TaskTraits] | None = None,
+) -> list[Problem]:
+    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options."""
+    current = store.vitals().now if now is None else now
+    counts = unfinished_counts(store, now) if counts is None else counts
+    failing = failing or read_failures(store, read_retrying(store))
+    retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
+    cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED)
+    streaks = read_streaks(store)
+    found = find_outages(store, failing, cancelled, streaks, current)
+    found += crashing_jobs(store, [*retrying, *failing.failed], tasks or {}, current)
+    hangs, hung = find_hangs(store, counts, tasks or {}, current)
+    retried = _rows(store, retrying[-MAX_EXAMINED:])
+    found += hangs + find_stopped_schedules(store, hung, retried, counts, streaks, current)
+    if has_history:
+        # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
+        stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
+        found += growing_backlogs(store, [count for count in counts if count.queue not in stuck], current)
+    heads = [*sequence_heads(store, retried), *sequence_heads(store, _rows(store, failing.failed[:MAX_EXAMINED]))]
+    found += map(stuck_sequence, heads)
+    found += stranded_followers(stranded_among(store, cancelled))
+    return [problem for problem in found if problem.name not in ignore]
+
+
+def _rows(store: Store, jobs: Sequence[FailedJob]) -> list[JobRow]:
+    return previews(store).get([job.id for job in jobs]) if jobs else []
+
+
+def problems(
+    counts: Sequence[Count],
+    workers: Sequence[WorkerRow],
+    running: Mapping[str, int],
+    warnings: Sequence[str],
+    max_wait: WaitLimits,
+    now: Micros,
+    pauses: Sequence[PauseRow] = (),
+    max_pause: Micros | None = None,
+    seal: TransferLock | None = None,
+    schedules: Sequence[ScheduleRow] = (),
+    declared: Collection[ScheduleKey] = (),
+    names: Mapping[str, StoreWarning] | None = None,
+    locked: Mapping[tuple[str, str], Sequence[Micros]] | None = None,
+    stalls: Sequence[Stall] = (),
+    stored: Sequence[StoredSchedule] = (),
+    versions: Sequence[VersionCount] = (),
+    queues: Mapping[ScheduleKey, str] | None = None,
+    excused: Container[tuple[str, str]] = (),
+) -> list[Problem]:
+    """Return all problems, the most serious kind first.
+
+    `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
+    and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
+    transactions have locked, by queue and task. `stored` has the stored schedules that are due first, and some of every task.
+    `queues` has the queue of each overdue schedule, where it is known. `excused` has the queues and tasks whose long wait
+    is only a warning.
+
+    Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
+    """
+    warned = [store_warning(warning, (names or {}).get(warning)) for warning in warnings]
+    if seal is not None:
+        return [transfer_locked(seal, counts), *(problem for problem in warned if problem.text != seal.words)]
+    paused = {pause.queue: pause for pause in pauses if pause.until is None or pause.until > now}
+    paused_counts = [count for count in counts if is_paused(count, paused)]
+    counts = [count for count in counts if not is_paused(count, paused)]
+    leased = [worker for worker in workers if worker.lease_until > now]
+    live = [worker for worker in leased if not worker.crashed]
+    waiting = due_counts(counts, now)
+    found = expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, live, now)
+    found += [unstored_outcomes(worker) for worker in {each.name: each for each in leased if each.cannot_store}.values()]
+    found += crashed_workers([worker for worker in leased if not (worker.cannot_store or worker.cannot_prune)], now)
+    found += map(stalled_worker, stalls)
+    found += unserved_queues(waiting, live, max_wait, now)
+    # A job with an unknown task is released repeatedly with backoff, so between claims it is scheduled.
+    found += unknown_tasks(
+        [count for count in counts if count.state in DUE_STATES or count.state is State.SCHEDULED], live, now
+    )
+    found += awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
+    found += overdue_schedules(schedules, declared, queues or {}, live, max_wait, now)
+    found += unserved_schedules(stored, live, max_wait, now)
+    found += long_waits(waiting, max_wait, now, locked or {}, excused)
+    if max_pause is not None:
+        found += long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
+    found += [failed_pruning(worker) for worker in leased if worker.cannot_prune][:1]
+    found += mixed_versions(live, now)
+    return found + warned

@@ -1,0 +1,412 @@
+"""`failing`, `expiring` and `crashing`: tasks whose jobs do not succeed, judged by how they usually do."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Iterable, Mapping, Sequence
+from itertools import islice
+from math import sqrt
+from shlex import quote
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
+from rota.admin import history
+from rota.admin.crashes import is_blamed
+from rota.admin.failures import FailingJobs
+from rota.admin.health.problems.hangs import usual_activity
+from rota.admin.health.problems.kinds import MAX_ONE_BY_ONE, RECENT, Problem, ProblemKind, Severity
+from rota.codec.text import one_line
+from rota.model import Activity, JobRow, State
+from rota.model.context_facts import SCHEDULE
+from rota.model.queries import FailedJob
+from rota.rules.error_groups import public_name
+from rota.rules.explain.occupancy import TaskTraits
+from rota.rules.history.rollup import HOUR, MINUTE, OTHER, RETENTION, floor
+from rota.rules.history.streaks import MAX_FAILURES, Streak
+from rota.rules.retry.crashes import describe_crash
+from rota.rules.schedules.runs import last_runs
+from rota.stores.base import Feature, Store, supports
+from rota.stores.fallback import extended
+from rota.stores.previews import previews, whole_call
+
+FAILURE_REPORTED_FOR: Micros = 3600 * SECOND
+_ONGOING: Micros = 300 * SECOND
+"""How long a busy task must go without a failure to have recovered."""
+SPANS = (_ONGOING, RECENT, FAILURE_REPORTED_FOR)
+USUAL_LOOKBACK: Micros = 86_400 * SECOND
+"""How long failures may last before they begin to count towards a task's usual rates."""
+_IN_A_ROW = 3
+"""How many jobs must have failed since a task's last success. A rare task's one failure is no outage."""
+_ABANDONED_IN_A_ROW = 10
+"""The same if `Abandon` is needed to reach the number: it is a decision about one job's input."""
+_MIN_FAILURES = 5
+"""How many failures make a share."""
+_MIN_JOBS = 20
+"""How many jobs make a usual rate, or let the last 15 minutes stand for themselves."""
+_DEVIATIONS = 4
+"""By how many standard deviations failures must exceed their usual number. A watcher tries its luck at every round."""
+_ABANDON = "rota.signals.Abandon"
+"""The error type under which `Abandon` is stored."""
+RETRY = "rota.signals.Retry"
+"""The same for `Retry`. A job that waits after it is polling, and has not failed."""
+
+MAX_EXAMINED = 500
+"""The most finished jobs of one state that are examined."""
+_MAX_USUAL = 10
+"""The most tasks whose usual rates are read. The others count as tasks that never fail."""
+_NONE = Activity()
+FAILING_RATE = 0.05
+"""The failure rate from which a task counts as failing."""
+_MIN_EXPIRED = 5
+"""How many of a task's jobs must have expired before that is reported."""
+_OUTAGE_MARGIN = 3
+"""By how many a task's expired jobs must outnumber those that ran."""
+
+
+class Period(Struct, frozen=True):
+    """What each task has done since some time, according to the history or to retained jobs."""
+
+    since: Micros
+    activity: Mapping[str, Activity]
+
+
+class Usual(Struct, frozen=True):
+    """A task's usual failure rates, from 0 to 1."""
+
+    jobs: float = 0.0
+    """The share of its jobs that fail permanently."""
+    attempts: float = 0.0
+
+
+WORST_USUAL = Usual(0.5, 0.5)
+"""It is never usual that most work fails, however long that has lasted."""
+
+
+class TaskHealth(Struct, frozen=True):
+    """What is known about one task."""
+
+    task: str
+    failed: Sequence[FailedJob]
+    """Latest first: its retained jobs, and the pruned ones that its streak has."""
+    retrying: Sequence[FailedJob]
+    last_success: Micros
+    """As `last_success` returns it."""
+    periods: Sequence[Period]
+    """One for each of `SPANS`."""
+    run_failed: bool = False
+    """Whether a scheduled run has failed permanently, and no success has made up for it."""
+    streak: Streak | None = None
+    pruned: Container[str] = ()
+    """The ids of the `failed` jobs that only the streak has."""
+    is_polling: bool = False
+    """Whether jobs wait after `Retry`. They are not among `retrying`."""
+
+    def activity(self, span: Micros) -> Activity:
+        return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
+
+    def since(self, span: Micros) -> Micros:
+        return self.periods[SPANS.index(span)].since
+
+    def within(self, span: Micros, jobs: Sequence[FailedJob]) -> list[FailedJob]:
+        return [job for job in jobs if job.failed_at >= self.since(span)]
+
+    @property
+    def unrecovered(self) -> list[FailedJob]:
+        """The failed and retrying jobs since the last success."""
+        return [job for job in (*self.failed, *self.retrying) if job.failed_at > self.last_success]
+
+
+def last_success(streak: Streak | None, total: Activity, retained: Micros, retained_since: Micros, now: Micros) -> Micros:
+    """Return the latest time at which a task may have succeeded.
+
+    `total` is its history, and `retained` its last success among the retained jobs, which are complete from `retained_since`.
+    They fill in for a streak that lags, and for workers that record none.
+    """
+    known_since = now - RETENTION[HOUR] if total.errors or total.expired else retained_since
+    if streak is not None:
+        # A streak is dated to the second, by a worker's estimate of the store's clock.
+        known_since = max(streak.last_success, min(known_since, streak.since - SECOND))
+    return max(total.last_success, retained, known_since)
+
+
+def usual_rates(total: Activity, points: Sequence[Activity]) -> Usual:
+    """Return the lowest rates that a task's `total` had before any of these latest points, so that an outage raises neither.
+
+    >>> usual_rates(Activity(succeeded=135, failed=45), [Activity(succeeded=45, failed=35)])
+    Usual(jobs=0.1, attempts=0.1)
+    """
+    succeeded, failed, errors = total.succeeded, total.failed, total.errors
+    jobs, attempts = [], []
+    for point in reversed(points):
+        succeeded, failed, errors = succeeded - point.succeeded, failed - point.failed, errors - point.errors
+        if succeeded >= _MIN_JOBS:
+            jobs.append(max(0, failed) / (max(0, failed) + succeeded))
+            attempts.append(max(0, errors) / (max(0, errors) + succeeded))
+    return Usual(min(WORST_USUAL.jobs, *jobs), min(WORST_USUAL.attempts, *attempts)) if jobs else Usual()
+
+
+def is_outage(health: TaskHealth, usual: Usual) -> bool:
+    """Return whether the task's work is not being done. It counts jobs, not attempts, so one job's retries are no outage."""
+    in_a_row = health.unrecovered
+    enough = _without_abandons(in_a_row) >= _IN_A_ROW or len(in_a_row) >= _ABANDONED_IN_A_ROW
+    if health.run_failed and _is_unusual(max(1, len(in_a_row)), 0, usual.jobs):
+        return True
+    if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
+        return True
+    recent = health.activity(RECENT)
+    jobs = recent.succeeded + recent.failed + len(health.within(RECENT, health.retrying))
+    span = FAILURE_REPORTED_FOR if recent.errors and jobs < _MIN_JOBS else RECENT
+    ongoing = health.activity(_ONGOING).errors or health.within(_ONGOING, [*health.failed, *health.retrying])
+    recovered = recent.succeeded and not ongoing
+    if recovered and span == RECENT:
+        return False
+    activity, kept = health.activity(span), health.within(span, health.failed)
+    if health.streak is not None and not activity.succeeded and health.streak.last_success >= health.since(span):
+        return False  # neither the history nor the retained jobs count its successes
+    failed = _without_abandons(kept)
+    # Failures that only the history has were retried or deleted, unless there is no streak, or it has no room for them.
+    if not recovered and (health.streak is None or len(kept) >= MAX_FAILURES):
+        unlisted = max(0, activity.failed - len(kept))
+        failed += unlisted if health.streak is None else unlisted * failed // len(kept)
+    failing = failed + len(health.within(span, health.retrying))
+    return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
+        failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
+    )
+
+
+def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: Micros) -> bool:
+    """Return whether a task's jobs stopped coming while enough of them failed for a share. Time alone lowers a share."""
+    failures = [each.at for each in streak.failures if each.error_type != _ABANDON]
+    failures += [job.failed_at for job in retrying if job.task == streak.task and job.error_type != RETRY]
+    is_idle = now - streak.last_success >= _ONGOING
+    return is_idle and len(failures) >= _MIN_FAILURES and streak.last_success - max(failures) < _ONGOING
+
+
+def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | None:
+    """Report an outage. Warn of retrying or newly failed jobs, unless nearly all recent attempts succeeded."""
+    task, recent, outage = health.task, health.activity(RECENT), is_outage(health, usual)
+    since = min(now - FAILURE_REPORTED_FOR, health.last_success) if outage else now - FAILURE_REPORTED_FOR
+    jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
+    jobs = jobs or list(health.failed[:1] if health.run_failed and outage else ())
+    # The history also has the failures of jobs that have since been retried or deleted. A streak does not.
+    if recent.succeeded:
+        unlisted = recent.failed if health.streak is None else 0
+    else:
+        unlisted = recent.failed if health.is_polling else recent.errors
+    has_failures = jobs or unlisted >= _MIN_FAILURES
+    errors = max(recent.errors, len(health.within(RECENT, jobs)))
+    works = errors < FAILING_RATE * (errors + recent.succeeded)
+    if task == OTHER or not (outage or (has_failures and not works)):
+        return None
+    text, severity = f"{task} is failing", Severity.of(outage=outage)
+    if recent.errors:
+        text += f" ({recent.errors:,} of {recent.errors + recent.succeeded:,} attempts in 15 minutes)"
+    if not jobs:
+        text += "" if recent.succeeded else ", and none has succeeded since"
+        return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
+    kept = [job for job in jobs if job.id not in health.pruned]
+    [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
+    if not kept:
+        text += f": {one_line(public_name(kind)) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
+        if outage:
+            text += f"; this ends when it succeeds, or with rota jobs delete --status failed --task {quote(task)}"
+        return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity)
+    sample = max((job for job in kept if job.error_type == kind), key=lambda job: job.failed_at)
+    kind, message = public_name(kind), public_name(sample.error)
+    error = one_line(message if message.startswith(kind) else f"{kind}: {message}")
+    redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
+    return Problem(
+        ProblemKind.FAILING, f"{text}: {error}", len(jobs), task=task, job=sample.id, severity=severity, redacted=redacted
+    )
+
+
+def _without_abandons(jobs: Sequence[FailedJob]) -> int:
+    return sum(job.error_type != _ABANDON for job in jobs)
+
+
+def _is_unusual(failed: int, succeeded: int, usual: float, share: float = 0.0) -> bool:
+    """Return whether at least this share of the jobs that usually succeed has failed, and chance does not explain that."""
+    jobs = failed + succeeded
+    excess = failed - jobs * usual
+    return excess >= share * jobs * (1 - usual) and excess > _DEVIATIONS * sqrt(jobs * usual * (1 - usual))
+
+
+def find_outages(
+    store: Store, failing: FailingJobs, cancelled: Sequence[JobRow], streaks: Mapping[str, Streak], now: Micros
+) -> list[Problem]:
+    """Return the failing tasks, the one with most jobs first, and then the expiring ones. `cancelled` has the latest first."""
+    totals, recorded = usual_activity(store), {RECENT: _activity(store, RECENT, now)}
+    waiting = failing.retrying or ()
+    polling = {job.task for job in waiting if job.error_type == RETRY}
+    retrying = _by_task(job for job in waiting if job.error_type != RETRY)
+    listed = {job.id for job in (*failing.failed, *waiting)}
+    pruned = {
+        each.id: FailedJob(each.id, task, streak.queue, each.at, each.error_type, "")
+        for task, streak in streaks.items()
+        for each in streak.failures
+        if each.id not in listed
+    }
+    failed = _by_task(sorted([*failing.failed, *pruned.values()], key=lambda job: -job.failed_at))
+    troubles = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
+    troubles += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
+    expired = {task for task, _ in troubles}
+    troubles += [(task, jobs[0].failed_at) for task, jobs in failed.items()]
+    if not (
+        retrying
+        or any(streak.failed_runs for streak in streaks.values())
+        or any(activity.errors or activity.expired for activity in recorded[RECENT].values())
+        or any(at > min(totals.get(task, _NONE).last_success, now - FAILURE_REPORTED_FOR) for task, at in troubles)
+    ):
+        return []
+    succeeded = previews(store).latest(State.SUCCEEDED, MAX_EXAMINED)
+    recorded |= {span: _activity(store, span, now) for span in SPANS if span != RECENT}
+    periods = [_period(now - span, recorded[span], succeeded, cancelled) for span in SPANS]
+    retained = {job.task: job.finished_at or 0 for job in reversed(succeeded)}
+    oldest = (succeeded[-1].finished_at or 0) if succeeded else now
+    retained_since = oldest if len(succeeded) >= MAX_EXAMINED else min(oldest, now - FAILURE_REPORTED_FOR)
+
+    def succeeded_at(task: str) -> Micros:
+        return last_success(streaks.get(task), totals.get(task, _NONE), retained.get(task, 0), retained_since, now)
+
+    # The history has no figures for a task beyond its limit on names.
+    unnamed = [retained_period(now - span, succeeded, cancelled, MAX_EXAMINED) for span in SPANS]
+    tasks = [
+        TaskHealth(
+            task,
+            failed.get(task, ()),
+            retrying.get(task, ()),
+            succeeded_at(task),
+            unnamed if OTHER in totals and task not in totals else periods,
+            streak=streaks.get(task),
+            pruned=pruned,
+            is_polling=task in polling,
+        )
+        for task in sorted({*failed, *retrying, *(task for task, activity in recorded[RECENT].items() if activity.errors)})
+    ]
+    failed_runs = _tasks_with_failed_runs(store, tasks, now)
+    tasks = [replace(each, run_failed=each.task in failed_runs) for each in tasks]
+    in_doubt = [each for each in tasks if is_outage(each, Usual()) != is_outage(each, WORST_USUAL)]
+    usual = {each.task: _usual(store, each.task, totals, now) for each in in_doubt[:_MAX_USUAL]}
+    found = filter(None, (failing_task(each, usual.get(each.task, Usual()), now) for each in tasks))
+    since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
+    return sorted(found, key=lambda each: -each.jobs) + expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
+
+
+def _by_task(jobs: Iterable[FailedJob]) -> dict[str, list[FailedJob]]:
+    groups: dict[str, list[FailedJob]] = {}
+    for job in jobs:
+        groups.setdefault(job.task, []).append(job)
+    return groups
+
+
+def _expired_since(since: Micros, task: str, streak: Streak | None, cancelled: Sequence[JobRow]) -> Activity:
+    retained = sum(job.task == task and job.expired and (job.finished_at or 0) > since for job in cancelled)
+    recorded = 0 if streak is None else sum(jobs for at, jobs in streak.expiries.items() if at > since)
+    return Activity(expired=max(retained, recorded))
+
+
+def _activity(store: Store, span: Micros, now: Micros) -> dict[str, Activity]:
+    summaries = history.summaries(store, "task", span / SECOND, None, None, now) if supports(store, Feature.HISTORY) else []
+    return {each.name: each.activity for each in summaries}
+
+
+def _period(
+    since: Micros, recorded: Mapping[str, Activity], succeeded: Sequence[JobRow], cancelled: Sequence[JobRow]
+) -> Period:
+    """Return what has happened since then. Retained jobs fill in for a history that lags or is switched off."""
+    retained = retained_period(since, succeeded, cancelled, MAX_EXAMINED)
+    return completed_period(floor(since, MINUTE), recorded, retained) if recorded else retained
+
+
+def _usual(store: Store, task: str, totals: Mapping[str, Activity], now: Micros) -> Usual:
+    if not totals.get(task, _NONE).succeeded:
+        return Usual()
+    points = history.series(store, USUAL_LOOKBACK / SECOND, "minute", None, task, now).points
+    return usual_rates(totals[task], [point.activity for point in points])
+
+
+def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micros) -> set[str]:
+    """Return the tasks with a scheduled run that has failed permanently, and that has not succeeded since."""
+    view = previews(store)
+    latest = [each.failed[0].id for each in tasks if each.failed and each.failed[0].failed_at > each.last_success]
+    found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if SCHEDULE.read(whole_call(view, job).context)}
+    by_name = {each.task: each for each in tasks}
+    rows = [row for row in store.schedules(now)[1] if row.task in by_name]
+    # The failure of a pruned run counts only while its schedule exists.
+    unrecovered = {
+        (each.task, run.schedule or "")
+        for each in tasks
+        for run in (each.streak.failed_runs if each.streak else ())
+        if run.at > each.last_success
+    }
+    declared = {(row.task, row.name) for row in rows}
+    found |= {task for task, _ in unrecovered & declared}
+    if others := sorted(unrecovered - declared):
+        found |= {each.job.task for each in extended(store).stored_schedules(others[:MAX_EXAMINED])}
+    schedules = Counter(row.task for row in rows)
+    for row in rows:
+        health, runs = by_name[row.task], [job for _, job in last_runs(row)]
+        success = 0 if health.streak is None else health.streak.schedules.get(row.name, 0)
+        failures = {job.id for job in health.failed if job.id in runs and job.failed_at > success}
+        # Another job of the task makes up for one failed run, unless it may be that of another schedule.
+        if len(failures) > (schedules[row.task] == 1):
+            # A missing run that has no recorded failure was pruned after a success that may not be recorded.
+            states = {job.id: job.state for job in view.get(runs)}
+            if next((id for id in runs if id not in states or states[id].final), None) in failures:
+                found.add(row.task)
+    return found
+
+
+def expiring_tasks(periods: Sequence[Period], cancelled: Sequence[JobRow]) -> list[Problem]:
+    """Report each task of which many jobs expired in one of the `periods`, unless it works again in a shorter one.
+
+    `periods` has the shortest first, and `cancelled` the latest first.
+    """
+    found = []
+    for task in sorted({task for period in periods for task, activity in period.activity.items() if activity.expired}):
+        for period in periods:
+            activity = period.activity.get(task, Activity())
+            ran = activity.succeeded + activity.failed
+            if activity.expired < FAILING_RATE * (ran + activity.expired):
+                break
+            if activity.expired >= _MIN_EXPIRED:
+                text = (
+                    f"{activity.expired:,} of the last {ran + activity.expired:,} jobs of {task} expired before they started: "
+                    "add workers, check its limits and pauses, or raise its expires"
+                )
+                sample = next((job.id for job in cancelled if job.task == task and job.expired), None)
+                severity = Severity.of(outage=activity.expired >= ran + _OUTAGE_MARGIN)
+                found.append(Problem(ProblemKind.EXPIRING, text, activity.expired, task=task, job=sample, severity=severity))
+                break
+    return found
+
+
+def retained_period(since: Micros, succeeded: Sequence[JobRow], cancelled: Sequence[JobRow], limit: int) -> Period:
+    """Count the successes and expiries among the `limit` latest jobs of each state, as far back as both lists reach."""
+    since = max([since, *(jobs[-1].finished_at or 0 for jobs in (succeeded, cancelled) if len(jobs) >= limit)])
+    done = Counter(job.task for job in succeeded if (job.finished_at or 0) >= since)
+    expired = Counter(job.task for job in cancelled if job.expired and (job.finished_at or 0) >= since)
+    return Period(since, {task: Activity(succeeded=done[task], expired=expired[task]) for task in {*done, *expired}})
+
+
+def completed_period(since: Micros, recorded: Mapping[str, Activity], retained: Period) -> Period:
+    """Return the `recorded` history, with the successes and expiries that retained jobs show and it does not have yet."""
+    activity = dict(recorded)
+    for task, kept in retained.activity.items():
+        own = recorded.get(task, Activity())
+        activity[task] = replace(own, succeeded=max(own.succeeded, kept.succeeded), expired=max(own.expired, kept.expired))
+    return Period(since, activity)
+
+
+def crashing_jobs(store: Store, failing: Sequence[FailedJob], tasks: Mapping[str, TaskTraits], now: Micros) -> list[Problem]:
+    """Name the jobs that have recently killed a worker."""
+    ids = [job.id for job in failing if job.error_type == "WorkerLost" and now - job.failed_at < FAILURE_REPORTED_FOR]
+    found = []
+    jobs = previews(store).get(ids) if ids else []
+    for job in islice((job for job in jobs if is_blamed(store, job)), MAX_ONE_BY_ONE):
+        evidence = describe_crash(job.task, job.task in tasks and tasks[job.task].isolated)
+        text, severity = f"job {job.id} of {job.task} kills its workers: {evidence}", Severity.of(outage=not job.state.final)
+        found.append(Problem(ProblemKind.CRASHING, text, task=job.task, job=job.id, severity=severity, subject=job.id))
+    return found

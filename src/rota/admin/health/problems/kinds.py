@@ -1,0 +1,182 @@
+"""Every kind of problem, and the record of one that a check has found."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from enum import StrEnum
+
+from msgspec import Struct
+
+from rota._utils.clock import SECOND, Micros
+from rota._utils.dataclass_view import like_dataclass
+from rota._utils.durations import format_seconds
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.model import (
+    StoreWarning,
+)
+
+_MAX_LISTED = 10
+"""The most names that one message lists."""
+
+
+MAX_DEPLOY_DURATION: Micros = 3600 * SECOND
+"""How long a deploy may take, and so how long mixed versions are tolerated."""
+RECENT: Micros = 900 * SECOND
+"""The period by which a task's failure rate and a queue's growth are judged."""
+MAX_TRENDS = 10
+"""The most queues that are examined one by one."""
+MAX_ONE_BY_ONE = 50
+"""The most sequences, crashing_jobs jobs and tasks with a long wait, that are examined one by one."""
+
+
+class ProblemKind(StrEnum):
+    """The kinds of problem that `check` reports."""
+
+    SEALED = "sealed"
+    """The store is locked by a transfer, in progress or complete, so no job runs."""
+    LEASE = "lease"
+    """A worker's lease expired and no other worker has rescued its jobs."""
+    OUTCOMES = "outcomes"
+    """A worker reaches the store, but cannot store the outcomes of its jobs."""
+    PRUNING = "pruning"
+    """A worker cannot delete the finished jobs that are past their retention."""
+    UNKNOWN_TASK = "unknown-task"
+    """Jobs are waiting whose task no live worker of their queue has registered."""
+    TASK_VERSION = "task-version"
+    """Jobs are waiting that began with a higher version of their task than any live worker of their queue has."""
+    UNSERVED_QUEUE = "unserved-queue"
+    """Jobs are waiting in a queue that no live worker serves."""
+    FALLEN = "fallen"
+    """An embedded worker crashed. It is waiting to be restarted, or was restarted recently."""
+    STALLED = "stalled"
+    """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due."""
+    SCHEDULE = "schedule"
+    """A scheduled run is at least a minute overdue, or no worker is alive to start a new schedule."""
+    WAITING = "waiting"
+    """A due job has waited longer than allowed."""
+    PAUSED = "paused"
+    """A queue or task has been paused longer than allowed."""
+    VERSIONS = "versions"
+    """Workers with different Rota versions have been running together for longer than a deploy takes."""
+    UNCONFIRMED = "unconfirmed"
+    """The HTTP API of Rota 0.2 stored jobs as due in the year 2200, and stopped before it gave them their real time."""
+    STORE = "store"
+    """The store reports a warning."""
+    FAILING = "failing"
+    """A task's attempts are failing. Like the kinds below, it is reported only by a check with `jobs=True`."""
+    EXPIRING = "expiring"
+    """Many of a task's jobs expire before they start."""
+    CRASHING = "crashing"
+    """A job kills its workers: several were lost with it, and the last had no other job."""
+    BACKLOG = "backlog"
+    """A queue's backlog is growing."""
+    SEQUENCE = "sequence"
+    """A sequence stands still behind a job that failed."""
+    STOPPED_SCHEDULE = "stopped-schedule"
+    """A schedule's later runs do not succeed, because one job hangs or holds its key."""
+    STRANDED = "stranded"
+    """Followers are still cancelled, although the job that cancelled them has been retried."""
+    STUCK_QUEUE = "stuck-queue"
+    """A queue has due jobs and live workers, but has not moved for five minutes."""
+    LONG_RUNNING = "long-running"
+    """A job has run far longer than its task usually does."""
+    IGNORED_CANCEL = "ignored-cancel"
+    """A job was cancelled, but is still running."""
+
+
+HANGS = (ProblemKind.STUCK_QUEUE, ProblemKind.LONG_RUNNING, ProblemKind.IGNORED_CANCEL)
+"""The kinds that `rota.admin.health.problems.hangs` finds."""
+JOB_PROBLEMS = (
+    ProblemKind.FAILING,
+    ProblemKind.EXPIRING,
+    ProblemKind.CRASHING,
+    ProblemKind.BACKLOG,
+    ProblemKind.SEQUENCE,
+    ProblemKind.STOPPED_SCHEDULE,
+    ProblemKind.STRANDED,
+    *HANGS,
+)
+"""The kinds that concern the work itself rather than the deployment."""
+
+
+class Severity(StrEnum):
+    """How urgent a problem is."""
+
+    CRITICAL = "critical"
+    """Work is not being done."""
+    WARNING = "warning"
+    """Work goes on, but something is worth a look."""
+
+    @classmethod
+    def of(cls, *, outage: bool) -> Severity:
+        return cls.CRITICAL if outage else cls.WARNING
+
+
+@like_dataclass
+class Problem(Struct, frozen=True, repr_omit_defaults=True):
+    """A problem found by a health check."""
+
+    trouble: ProblemKind
+    text: str
+    jobs: int = 0
+    """An upper bound on the number of affected jobs. A call of a batch that hangs counts as one."""
+    warning: StoreWarning | None = None
+    """The name of the store's warning, if the store provides one."""
+    task: str | None = None
+    """The task that it concerns, if it is only one."""
+    queue: str | None = None
+    """The queue that it concerns, if it is only one."""
+    job: str | None = None
+    """The id of a job that shows it."""
+    severity: Severity = Severity.CRITICAL
+    subject: str | None = None
+    """What distinguishes it from other problems of its name, queue and task, such as the name of a worker."""
+    redacted: str | None = None
+    """`text` without the error message or key that it quotes, if it quotes one. Read `summary` instead."""
+
+    @property
+    def summary(self) -> str:
+        """What is wrong and what to do, without error messages, arguments or keys. Unlike `text`, it is safe to send out."""
+        return self.redacted or self.text
+
+    @property
+    def identity(self) -> tuple[str, ...]:
+        """A value that is equal in every check for as long as the problem lasts, even if its severity changes."""
+        return (self.name, self.queue or "", self.task or "", self.subject or "")
+
+    @property
+    def name(self) -> str:
+        """The stable name that `ignore` takes: that of the store's warning, or else that of the problem kind."""
+        return (self.warning or self.trouble).value
+
+
+def most_severe_first(found: Iterable[Problem]) -> list[Problem]:
+    """Return the critical problems and then the warnings, each in their given order."""
+    return sorted(found, key=lambda problem: problem.severity is not Severity.CRITICAL)
+
+
+NAMES = tuple(sorted(each.value for each in (*ProblemKind, *StoreWarning)))
+"""Every name that a problem can have."""
+
+
+def ignored_names(ignore: str | Iterable[str]) -> frozenset[str]:
+    """Return one name or several as a set. Raises `ConfigError` for a name that no problem can have."""
+    names = list(ignore) if isinstance(ignore, Iterable) and not isinstance(ignore, str | bytes) else [ignore]
+    for name in names:
+        if name not in NAMES:
+            raise ConfigError(f"cannot ignore {brief(name)}: no problem has this name; use one of {', '.join(NAMES)}")
+    return frozenset(map(str, names))
+
+
+def join_names(names: Sequence[str]) -> str:
+    """
+    >>> join_names(["a", "b"]), join_names([str(number) for number in range(60)])
+    ('a, b', '0, 1, 2, 3, 4, 5, 6, 7, 8, 9 and 50 others')
+    """
+    others = len(names) - _MAX_LISTED
+    return ", ".join(names) if others <= 1 else f"{', '.join(names[:_MAX_LISTED])} and {others} others"
+
+
+def ago(time: Micros, now: Micros) -> str:
+    return f"{format_seconds(round((now - time) / SECOND))} ago"

@@ -1,0 +1,202 @@
+"""`schedule` and `stopped-schedule`: runs that are not enqueued, or that one endless job keeps from succeeding."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from rota._utils.clock import SECOND, Micros
+from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity, ago, join_names
+from rota.admin.health.wait_limits import STARTUP_GRACE, WaitLimits
+from rota.model import Count, Filter, JobRow, ScheduleKey, ScheduleRow, State, StoredSchedule, WorkerRow
+from rota.model.context_facts import SCHEDULE
+from rota.model.schedules import Declaration
+from rota.rules.explain.phrases import format_duration
+from rota.rules.history.series import position_of
+from rota.rules.history.streaks import Streak
+from rota.rules.queues.pauses import is_paused
+from rota.rules.schedules.runs import GRACE, last_runs, overdue
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews, whole_call
+from rota.stores.shared.declarations import declarations
+from rota.tasks.schedules.registry import ScheduleRegistry
+
+_MAX_DELAY: Micros = 3_600 * SECOND
+"""How long a job that is retried or snoozes may keep its schedule from running."""
+_CLOCK_TOLERANCE: Micros = 60 * SECOND
+"""How much later than a job the success of the run before it may be dated."""
+
+_MAX_EXAMINED = 50
+"""The most jobs that get reads of their own, and the most that are read of one task."""
+
+MAX_DUE = 20
+"""The most stored schedules that are examined for being overdue."""
+
+
+def find_stopped_schedules(
+    store: Store,
+    hung: Sequence[JobRow],
+    retrying: Sequence[JobRow],
+    counts: Sequence[Count],
+    streaks: Mapping[str, Streak],
+    now: Micros,
+) -> list[Problem]:
+    """Return one problem for each schedule, declared or stored, that one of these jobs or a snoozing one has stopped."""
+    sleeping = {count.task for count in counts if count.state is State.SCHEDULED}
+    if not (hung or retrying or sleeping):
+        return []
+    view, declared = previews(store), {(row.task, row.name): row for row in store.schedules(now)[1]}
+    scheduled = {task for task, _ in declared} | {task for task, streak in streaks.items() if streak.schedules}
+    waiting = list(retrying)
+    for task in sorted(sleeping & scheduled)[:_MAX_EXAMINED]:
+        waiting += view.find(Filter((State.SCHEDULED,), task=task), _MAX_EXAMINED)
+    lingering = [job for job in waiting if is_lingering(job, now)]
+    paused = store.paused(now).queues if lingering else frozenset()
+    lingering = [job for job in lingering if not is_paused(Count(job.queue, job.task, job.state, 1, job.due), paused)]
+    suspects: dict[ScheduleKey, tuple[JobRow, Micros, bool]] = {}
+    for job in sorted([*hung, *lingering], key=lambda job: (job.task not in scheduled, job.id))[:_MAX_EXAMINED]:
+        if (run := SCHEDULE.read(whole_call(view, job).context)) is not None:
+            suspects.setdefault((job.task, run[0]), (job, run[1], True))
+        elif job.key is not None:  # a job that was enqueued by hand may hold the key of its task's schedule
+            for key in (key for key in declared if key[0] == job.task):
+                suspects.setdefault(key, (job, job.created_at, False))
+    others = [key for key in suspects if key not in declared]
+    rows = declared | {each.key: each.state for each in (extended(store).stored_schedules(others) if others else ())}
+    found = []
+    for key, (job, since, is_run) in suspects.items():
+        if (row := rows.get(key)) is None or not (ids := [id for _, id in last_runs(row)]):
+            continue
+        states, streak = {each.id: each.state for each in view.get(ids)}, streaks.get(job.task)
+        if not is_run and (streak is None or any(at > since and id in states for at, id in last_runs(row))):
+            continue
+        success = 0 if streak is None else streak.schedules.get(row.name, 0) if is_run else streak.last_success
+        if has_stopped(row, job, since, states, success):
+            found.append(stopped_schedule(row, job, since, now))
+    return found
+
+
+def is_lingering(job: JobRow, now: Micros) -> bool:
+    """Return whether a job that excludes others has long been retried or snoozed. One that waits in a workflow has not."""
+    has_returned = job.claim > (job.state is State.RUNNING)
+    excludes = job.key is not None or job.sequence is not None
+    return excludes and has_returned and job.waits is None and not job.listening and now - job.created_at >= _MAX_DELAY
+
+
+def has_stopped(row: ScheduleRow, job: JobRow, since: Micros, states: Mapping[str, State], last_success: Micros) -> bool:
+    """Return whether runs have become due after `since`, and none has succeeded or can, while this job goes on.
+
+    `states` has those of the schedule's last runs that exist. A missing run was skipped if the job holds a key, and may
+    otherwise have succeeded and been pruned.
+    """
+    later = [states.get(id) for at, id in last_runs(row) if at > since]
+    if row.paused or not later or last_success > since + _CLOCK_TOLERANCE or State.SUCCEEDED in later:
+        return False
+    return job.key is not None or None not in later
+
+
+def stopped_schedule(row: ScheduleRow, job: JobRow, since: Micros, now: Micros) -> Problem:
+    if job.state is State.RUNNING:
+        cause = f"does not end: see where it is with rota jobs stack {job.id}, and cancel it"
+    else:
+        cause = f"runs again and again, and keeps the later runs from starting: see rota jobs show {job.id}, or cancel it"
+    rest = f"of {row.task} has had no successful run for {format_duration(now - since)}, because a job {cause}"
+    # The name of a stored schedule is the application's data, so the summary and the identity do not show it.
+    return Problem(
+        ProblemKind.STOPPED_SCHEDULE,
+        f"schedule {row.name} {rest}",
+        task=row.task,
+        job=job.id,
+        subject=f"{position_of(row.name):x}",
+        redacted=f"a schedule {rest}",
+    )
+
+
+def still_declared(
+    keys: Iterable[ScheduleKey], own: Mapping[ScheduleKey, str], live: Sequence[WorkerRow], declarations: Sequence[Declaration]
+) -> set[ScheduleKey]:
+    """Return those of these schedules that the live workers declare or, while none is alive, that the latest worker did.
+
+    `own` has the queues of the caller's schedules. Its code may be outdated, so it counts only for queues that none of those
+    workers serves: their workers may be down, and run another app.
+    """
+    ids = {worker.id for worker in live}
+    current = [each for each in declarations if each.worker.id in ids]
+    if not live:
+        if not declarations:
+            return set(keys)
+        current = [max(declarations, key=lambda each: each.at)]
+    workers = live or [current[0].worker]
+    declared = {key for each in current for key in each.schedules}
+    return {key for key in keys if key in declared or (key in own and not any(each.serves(own[key]) for each in workers))}
+
+
+def overdue_schedules(
+    schedules: Sequence[ScheduleRow],
+    declared: Collection[ScheduleKey],
+    queues: Mapping[ScheduleKey, str],
+    live: Sequence[WorkerRow],
+    limits: WaitLimits,
+    now: Micros,
+) -> list[Problem]:
+    """Report each overdue or new schedule.
+
+    If workers are alive, an undeclared schedule may have been removed and a new one may be about to start, so neither counts.
+    """
+    rows = {(row.task, row.name): row for row in schedules}
+
+    def problem(task: str, name: str, state: str, *, outage: bool) -> Problem:
+        text = f"no worker is running schedule {name} of {task} ({state}): start a worker that declares it, or see its log"
+        return Problem(ProblemKind.SCHEDULE, text, task=task, severity=Severity.of(outage=outage), subject=name)
+
+    found = []
+    for key, row in rows.items():
+        if overdue(row, now) and (not live or key in declared):
+            # Without the app's code, a schedule that was removed cannot be told from one that is missed.
+            missed = (key in declared or not declared) and now - row.next_at >= limits.without_worker(queues.get(key, ""))
+            found.append(problem(*key, f"due {ago(row.next_at, now)}", outage=missed))
+    return found + [problem(*key, "new", outage=False) for key in sorted(declared) if not live and key not in rows]
+
+
+def unserved_schedules(
+    stored: Sequence[StoredSchedule], live: Sequence[WorkerRow], limits: WaitLimits, now: Micros
+) -> list[Problem]:
+    """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could.
+
+    There may be one for each customer, so those of a task and queue are one problem. Their names are the application's data,
+    such as an address, so the summary has none.
+    """
+    groups: dict[tuple[str, str], dict[str, Micros]] = {}
+    for each in stored:
+        groups.setdefault((each.job.task, each.job.queue), {})[each.state.name] = each.state.next_at
+    found = []
+    for (task, queue), due in groups.items():
+        if not any(task in worker.tasks and worker.serves(queue) for worker in live):
+            start, names = "no live worker can run the jobs of stored schedules", f"such as {next(iter(due))} of {task}"
+            text, redacted = f"{start} {names} (queue {queue})", f"{start} of {task}"
+            remedy = ": start a worker that has the task and serves the queue, or delete the schedules"
+            limit = limits.without_worker(queue)
+        elif late := [f"{name} of {task} (due {ago(at, now)})" for name, at in due.items() if now - at >= GRACE]:
+            start = "stored schedules are overdue:"
+            text, redacted = f"{start} {join_names(late)}", f"{start} those of {task}"
+            remedy, limit = "; upgrade the workers, or see their logs", STARTUP_GRACE
+        else:
+            continue
+        severity = Severity.of(outage=now - min(due.values()) >= limit)
+        found.append(
+            Problem(ProblemKind.SCHEDULE, text + remedy, task=task, queue=queue, severity=severity, redacted=redacted + remedy)
+        )
+    return found
+
+
+def current_schedules(
+    store: Store, rows: Sequence[ScheduleRow], registry: ScheduleRegistry | None, workers: Sequence[WorkerRow], now: Micros
+) -> set[ScheduleKey]:
+    """Return the schedules among `rows` and in the `registry` that no deploy has removed, as far as that has an effect yet."""
+    own, live = own_queues(registry), [worker for worker in workers if worker.lease_until > now and not worker.crashed]
+    punctual = {(row.task, row.name) for row in rows if not overdue(row, now)}
+    in_doubt = {*own, *((row.task, row.name) for row in rows)} - punctual
+    return punctual | still_declared(in_doubt, own, live, declarations(store) if in_doubt else ())
+
+
+def own_queues(registry: ScheduleRegistry | None) -> dict[ScheduleKey, str]:
+    return {} if registry is None else {key: entry.job.queue for key, entry in registry.entries.items()}

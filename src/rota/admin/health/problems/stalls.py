@@ -1,0 +1,101 @@
+"""`stalled`: workers that hold a lease and have free slots, yet leave due jobs unclaimed. They need not report anything."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Mapping, Sequence
+
+from rota._utils.clock import SECOND, Micros
+from rota.admin.batches import running_jobs
+from rota.admin.counts import since_resume, unfinished_counts
+from rota.admin.crashes import is_alone
+from rota.admin.health.problems.kinds import Problem, ProblemKind, join_names
+from rota.model import Count, Filter, State, WorkerRow
+from rota.rules.explain.occupancy import Stall
+from rota.rules.queues.pauses import is_paused
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.stores.shared.resumes import resume_times
+
+STALLED_AFTER: Micros = 60 * SECOND
+"""How long a worker may go without a claim while jobs wait for it."""
+
+_CONFIRM_AFTER = 0.5
+"""Seconds between the two readings that must both show a stall."""
+
+
+def stalled_workers(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
+    """Return the workers that have claimed nothing for a minute, despite free slots and due jobs that they could run.
+
+    Reads nothing unless a job has been due for that long. A stall is confirmed by a second reading, because a job that was
+    just requeued, committed or freed by its limit keeps an earlier due time.
+    """
+    if not (first := _read_stalls(store, counts, workers, now)):
+        return []
+    time.sleep(_CONFIRM_AFTER)
+    ids = {stall.worker.id for stall in first}
+    return _read_stalls(store, unfinished_counts(store, now), [worker for worker in store.workers() if worker.id in ids], now)
+
+
+def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
+    """Narrow down the workers, with the cheapest reads first."""
+    if not suspects(overdue := overdue_counts(counts, now), workers, {}, now):
+        return []
+    running = Counter[str]()
+    for row in store.unfinished():
+        if row.worker is not None:
+            running[row.worker] += row.jobs
+    slots = running_jobs(store).slots(running) if any(jobs > 1 for jobs in running.values()) else running
+    if not suspects(overdue, workers, slots, now):
+        return []
+    found = suspects(_claimable(store, overdue, now), workers, slots, now)
+    found = [stall for stall in found if not _is_at_work(store, stall.worker.id, running[stall.worker.id], now)]
+    finishing = {row.worker for row in store.flow(STALLED_AFTER, now)} if found else set()
+    return [stall for stall in found if stall.worker.id not in finishing]
+
+
+def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Count]:
+    """Leave out jobs that are paused or were just resumed, and jobs that an open transaction has locked."""
+    paused = store.paused(now).queues
+    counts = overdue_counts(since_resume(overdue, resume_times(store, store.pauses(), now)), now)
+    locked = extended(store).locked_jobs()
+    return [
+        count
+        for count in counts
+        if not is_paused(count, paused)
+        and not any((job.queue, job.task) == (count.queue, count.task) and job.due <= count.oldest for job in locked)
+    ]
+
+
+def _is_at_work(store: Store, worker: str, running: int, now: Micros) -> bool:
+    """Return whether the worker has claimed recently, or claims nothing because a job must run alone."""
+    jobs = previews(store).find(Filter((State.RUNNING,), worker=worker), running) if running else []
+    return any(now - (job.claimed_at or 0) < STALLED_AFTER for job in jobs) or any(is_alone(store, job) for job in jobs)
+
+
+def overdue_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
+    """Return the counts whose oldest job has been due for a minute. Scheduled ones count, since workers promote them."""
+    return [count for count in counts if count.state in (State.QUEUED, State.SCHEDULED) and now - count.oldest >= STALLED_AFTER]
+
+
+def suspects(overdue: Sequence[Count], workers: Sequence[WorkerRow], running: Mapping[str, int], now: Micros) -> list[Stall]:
+    """Return the workers that are stalled unless they claimed in the last minute. `running` counts jobs by worker id."""
+    found = []
+    for worker in workers:
+        free = worker.concurrency - running.get(worker.id, 0)
+        if free > 0 and worker.lease_until > now and now - worker.started_at >= STALLED_AFTER:
+            tasks = set(worker.tasks)
+            if waiting := [count for count in overdue if count.task in tasks and worker.serves(count.queue)]:
+                found.append(Stall(worker, free, waiting))
+    return found
+
+
+def stalled_worker(stall: Stall) -> Problem:
+    queues = join_names(sorted({repr(count.queue) for count in stall.waiting}))
+    text = (
+        f"worker {stall.worker.name} has claimed no job for a minute, although {stall.free_slots} of its "
+        f"{stall.worker.concurrency} slots are free and jobs that it can run are due on {queues}: see its log, or restart it"
+    )
+    return Problem(ProblemKind.STALLED, text, sum(count.jobs for count in stall.waiting), subject=stall.worker.name)

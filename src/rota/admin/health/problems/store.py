@@ -1,0 +1,43 @@
+"""`store`, `sealed` and `unconfirmed`: the store's own warnings, its transfer lock, and jobs that a request left pending."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity
+from rota.model import FINAL, Count, JobRow, StoreWarning, TransferLock
+
+_STORE_OUTAGES = frozenset({StoreWarning.DISK_FULL, StoreWarning.READ_ONLY, StoreWarning.REPLICA, StoreWarning.LOST_KEYS})
+"""The warnings of a store that refuses writes or has lost jobs. The others describe a risk."""
+
+
+def unconfirmed_jobs(jobs: Sequence[JobRow]) -> list[Problem]:
+    """Report, by task, the jobs that an interrupted request left pending. Some may be duplicates, so a person decides."""
+    examples = {job.task: job.id for job in jobs}
+    return [
+        Problem(
+            ProblemKind.UNCONFIRMED,
+            f"jobs of {task}, such as {examples[task]}, are due in the year 2200, because the HTTP API did not "
+            "complete their request: repeat the request, or delete each job whose key another job has, and run the "
+            "others",
+            number,
+            task=task,
+            job=examples[task],
+            severity=Severity.WARNING,
+        )
+        for task, number in Counter(job.task for job in jobs).most_common()
+    ]
+
+
+def store_warning(text: str, name: StoreWarning | None) -> Problem:
+    # Nothing is known about the text of a warning without a name, which comes from a third-party store.
+    redacted = None if name else "the store reports a warning: read it with rota check"
+    severity = Severity.of(outage=name in _STORE_OUTAGES)
+    return Problem(ProblemKind.STORE, text, warning=name, severity=severity, redacted=redacted)
+
+
+def transfer_locked(lock: TransferLock, counts: Sequence[Count]) -> Problem:
+    text = f"{lock.words}; that is why no job runs here, with or without workers"
+    redacted = "a transfer has locked the store, so no job runs here: see rota check for how to finish or undo it"
+    return Problem(ProblemKind.SEALED, text, sum(count.jobs for count in counts if count.state not in FINAL), redacted=redacted)

@@ -1,0 +1,1 @@
+"""Reads and checks a job's messages and signals."""

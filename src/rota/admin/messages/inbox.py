@@ -1,0 +1,50 @@
+"""Reads a job's unread messages, and checks a message against what its job waits for before an operator posts it."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from rota.admin.messages.signal_checks import SignalCheck, not_awaited
+from rota.admin.steps.waits import expected_types
+from rota.rules.explain.waits import awaited_name, is_for_message
+from rota.rules.messages import check_message_name, inbox_name, posted_name
+from rota.rules.options import check_name
+from rota.rules.steps.names import SIGNAL, split_name
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.tasks.steps.saved import read_signal
+
+MAX_UNREAD = 20
+"""The most unread messages of a job that are shown."""
+
+
+class Unread(Struct, frozen=True):
+    """A job's first unread messages."""
+
+    messages: list[tuple[str, str]]
+    """The name and the JSON of each, by name and then oldest first."""
+    more: bool
+
+
+def unread_of(store: Store, id: str) -> Unread:
+    links = extended(store).unread_messages(id, MAX_UNREAD + 1)
+    return Unread([(split_name(link.name)[0], link.result or "null") for link in links[:MAX_UNREAD]], len(links) > MAX_UNREAD)
+
+
+def check_message(store: Store, id: str, name: str, value: str | None = None, message_id: str | None = None) -> SignalCheck:
+    """Compare a message's name and its JSON value with the job's waits. Only the wait that would get it has a known type."""
+    flows = extended(previews(store))
+    check_message_name(name)
+    if message_id is not None and read_signal(flows, id, posted_name(name, check_name("message id", message_id))) is not None:
+        return SignalCheck(is_repeat=True)
+    links = flows.steps(id)
+    waits = [
+        link for link in links if split_name(link.name)[1] == SIGNAL and is_for_message(link) and awaited_name(link) == name
+    ]
+    if not waits:
+        return SignalCheck(warning=not_awaited(flows, id, links, "message", name))
+    if read_signal(flows, id, waits[-1].name) is not None or flows.links(id, 1, inbox_name(name)):
+        return SignalCheck()
+    expected = expected_types(flows, links).get(split_name(waits[-1].name)[0])
+    return SignalCheck(expected, None if expected is None or value is None else expected.mismatch(value))

@@ -1,0 +1,78 @@
+"""Checks a signal against what its job waits for, before an operator sends it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from difflib import get_close_matches
+
+from msgspec import Struct
+
+from rota._utils.ids import is_id
+from rota.admin.steps.waits import expected_types
+from rota.codec.signal_types import SignalType
+from rota.model import Link, State
+from rota.rules.explain.waits import awaited_name, is_any, is_for_message
+from rota.rules.steps.names import EXPECTS, SIGNAL, cancelled_waits, split_name, timeouts_before, wait_name
+from rota.stores.base import Store, WorkflowStore
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.tasks.steps.saved import names_of, read_signal
+
+_MAX_LISTED = 5
+_MAX_READ = 100
+"""The most waits, from the last, whose signals are read."""
+
+
+class SignalCheck(Struct, frozen=True):
+    """What is known against a signal."""
+
+    expected: SignalType | None = None
+    """The type that the job last gave to `receive` for this name."""
+    mismatch: str | None = None
+    """Why the value does not fit that type."""
+    warning: str | None = None
+    """Set if the job has not asked for this name. The signal may still be right, since a job keeps one that comes early."""
+    is_repeat: bool = False
+    """Whether the job has waited for this signal and has got it."""
+
+
+def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
+    """Compare a signal's name and its JSON value with the job's waits."""
+    flows = extended(previews(store))
+    links = flows.steps(id) if is_id(id) else []
+    if any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links):
+        expected = expected_types(flows, links).get(name)
+        last = max((timeouts_before(link.name) for link in links if split_name(link.name) == (name, SIGNAL)), default=0)
+        found = (read_signal(flows, id, wait_name(name, timeouts)) for timeouts in (last, last + 1))
+        is_repeat = any(each and each.outcome is State.SUCCEEDED for each in found)
+        return SignalCheck(expected, None if expected is None else expected.mismatch(value), is_repeat=is_repeat)
+    return SignalCheck(warning=not_awaited(flows, id, links, "signal", name))
+
+
+def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str | None:
+    """Return the warning for a signal or a message for which the job has no wait of its own, unless `wait_any` names it."""
+    waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
+    other = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
+    if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
+        return None
+    cancelled = cancelled_waits(link.name for link in steps)
+    pending = {
+        each: kind if is_any(wait) else "message" if is_for_message(wait) else "signal"
+        for wait in waits
+        if wait.name not in cancelled and read_signal(store, id, wait.name) is None
+        for each in names_of(store, wait)
+    }
+    if other and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
+        pending[name] = "message" if kind == "signal" else "signal"
+    labels = {each: f"{'' if its == kind else f'the {its} '}{each!r}" for each, its in pending.items()}
+    warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"
+    if near := get_close_matches(name.casefold(), folded := {each.casefold(): each for each in pending}, 1):
+        return f"{warning}: did you mean {labels[folded[near[0]]]}?"
+    listed = ", ".join(list(labels.values())[:_MAX_LISTED])
+    return f"{warning}: it waits for {listed}{', …' * (len(labels) > _MAX_LISTED)}" if labels else warning
+
+
+def was_late(store: Store, id: str, name: str, check: SignalCheck) -> bool:
+    """Given a signal for which `signal` returned false, and its check, return whether it is stored for a next wait."""
+    first = read_signal(extended(previews(store)), id, wait_name(name))
+    return not check.is_repeat and first is not None and first.outcome is not State.SUCCEEDED

@@ -1,0 +1,132 @@
+"""Finds the jobs that wait for a signal, and sums their waits by task and signal."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+
+from msgspec import Struct
+
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.model import JobRow, State
+from rota.model.signal_waits import PartialWaits, SignalWait
+from rota.rules.options import MAX_INT32
+from rota.rules.steps.names import SIGNAL, cancelled_waits, split_name
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.tasks.steps.saved import names_of, read_signal
+
+MAX_WAITS = 10_000
+"""The most waits that a bounded read returns."""
+MAX_NAMES = 10
+"""The most signals of one task that a summary names."""
+
+
+class WaitGroup(Struct, frozen=True):
+    """The jobs of one task that wait for one signal."""
+
+    task: str
+    signal: str | None
+    """`None` for all the task's signals that have no group of their own."""
+    jobs: int
+    oldest: SignalWait
+    """The longest wait."""
+
+
+class WaitSummary(Struct, frozen=True):
+    """The waits for signals, by task and signal."""
+
+    groups: list[WaitGroup]
+    """The group with the longest wait comes first."""
+    jobs: int
+    """The number of jobs. One that waits for several signals counts once here, and once in each group."""
+    cut_off: bool
+    """Whether the read reached its bound, so that more jobs may wait."""
+
+
+class Waits(Struct, frozen=True):
+    """The result of one read of the store."""
+
+    waits: Sequence[SignalWait] = ()
+    """The longest first."""
+    cut_off: bool = False
+
+    def where(self, queue: str | None = None, task: str | None = None, signal: str | None = None) -> Waits:
+        kept = [
+            wait
+            for wait in self.waits
+            if queue in (None, wait.queue) and task in (None, wait.task) and signal in (None, wait.signal)
+        ]
+        return Waits(kept, self.cut_off)
+
+    def by_job(self) -> dict[str, list[SignalWait]]:
+        found = defaultdict(list)
+        for wait in self.waits:
+            found[wait.job].append(wait)
+        return dict(found)
+
+    def summary(self) -> WaitSummary:
+        """See `summarize`."""
+        keys = [(wait.task, wait.signal) for wait in self.waits]
+        named: defaultdict[str, set[str]] = defaultdict(set)
+        for (task, signal), _ in Counter(keys).most_common():  # among equals, the longest wait is first
+            if len(named[task]) < MAX_NAMES:
+                named[task].add(signal)
+        members: defaultdict[tuple[str, str | None], list[SignalWait]] = defaultdict(list)
+        for (task, signal), wait in zip(keys, self.waits, strict=True):
+            members[task, signal if signal in named[task] else None].append(wait)
+        groups = [WaitGroup(*key, len({wait.job for wait in waits}), waits[0]) for key, waits in members.items()]
+        return WaitSummary(groups, len({wait.job for wait in self.waits}), self.cut_off)
+
+
+def summarize(store: Store) -> WaitSummary:
+    """Return the number of waiting jobs and the longest wait, by task and signal, from one bounded read.
+
+    A task's ten most awaited signals have a group each, and the rest share one.
+
+    >>> from rota import Rota
+    >>> with Rota("memory://") as app:
+    ...     summarize(app.store)
+    WaitSummary(groups=[], jobs=0, cut_off=False)
+    """
+    return read_waits(store).summary()
+
+
+def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
+    """Return the longest waits, for any signal or for this one. It may read every scheduled job."""
+    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_INT32:
+        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_INT32}")
+    check_signal_name(signal)
+    if signal is None and not isinstance(waits := extended(store).signal_waits(limit), PartialWaits):
+        return waits
+    return list(all_waits(store).where(signal=signal).waits[:limit])
+
+
+def read_waits(store: Store) -> Waits:
+    """Read the longest waits, at a bounded cost."""
+    waits = extended(store).signal_waits(MAX_WAITS + 1)
+    return Waits(waits[:MAX_WAITS], len(waits) > MAX_WAITS or isinstance(waits, PartialWaits))
+
+
+def all_waits(store: Store) -> Waits:
+    """Read every wait, whatever it costs."""
+    return Waits(extended(store).signal_waits(MAX_INT32))
+
+
+def awaits(store: Store, job: JobRow, signal: str | None) -> bool:
+    """Return whether one job waits for any signal, or for this one, according to its steps."""
+    if job.state is not State.SCHEDULED or not job.listening:
+        return False
+    flows = extended(previews(store))
+    steps = flows.steps(job.id)
+    cancelled = cancelled_waits(link.name for link in steps)
+    waits = (link for link in reversed(steps) if split_name(link.name)[1] == SIGNAL and link.name not in cancelled)
+    return any(signal in (None, *names_of(flows, wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
+
+
+def check_signal_name(signal: object) -> None:
+    """Raise `ConfigError` unless this is `None` or can select a signal."""
+    if signal is not None and not (isinstance(signal, str) and signal):
+        raise ConfigError(f"signal={brief(signal)}: pass the name that the task passes to receive")

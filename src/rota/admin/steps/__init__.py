@@ -1,0 +1,1 @@
+"""Reads a job's steps, and retries it from one."""

@@ -1,0 +1,67 @@
+"""Retries jobs from one of their saved steps."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from rota._utils.clock import Micros
+from rota._utils.ids import is_id
+from rota.model import TRANSITIONS, Changed, JobRow, Link, State, Transition
+from rota.rules.steps.restarts import forgotten, restart, unknown_step
+from rota.stores.base import ExtendedStore, Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.tasks.streams import decode_item
+
+_PAGE = 500
+
+
+def retry_from_step(
+    store: Store, ids: Sequence[str], step: str, now: Micros | None, only: Collection[State] = (), keep_signals: bool = False
+) -> list[Changed]:
+    """Retry each job atomically, in order. Raises `ConfigError`, before it changes any job, if one lacks the step."""
+    check_step(store, ids, step, only, keep_signals)
+    changes = {id: _retry(extended(store), id, step, now, only, keep_signals) for id in dict.fromkeys(ids)}
+    return [changes[id] for id in ids]
+
+
+def check_step(store: Store, ids: Sequence[str], step: str, only: Collection[State] = (), keep_signals: bool = False) -> None:
+    """Raise `ConfigError` if a job that could be retried lacks the step, and `NotSupported` if the store cannot do it."""
+    flows = extended(store, needs="retry_keeping_signals" if keep_signals else "retry_from")
+    for job in previews(store).get([id for id in ids if is_id(id)]):
+        if _is_eligible(job, only):
+            _forgotten(flows, job.id, step)
+
+
+def _retry(
+    store: ExtendedStore, id: str, step: str, now: Micros | None, only: Collection[State], keep_signals: bool
+) -> Changed:
+    """A job saves steps and items only while it runs, so what was read holds unless it has been claimed since."""
+    retry = store.retry_keeping_signals if keep_signals else store.retry_from
+    while rows := store.get([id]):
+        if not _is_eligible(job := rows[0], only):
+            return Changed(id, job.state, job.state)
+        plan = restart(job.claim, _forgotten(store, id, step), _items(store, id), keep_signals)
+        if (changed := retry(id, plan, now, only)) is not None:
+            return changed
+    return Changed(id, None, None)
+
+
+def _is_eligible(job: JobRow, only: Collection[State]) -> bool:
+    return job.state in TRANSITIONS[Transition.RETRY] and (not only or job.state in only)
+
+
+def _forgotten(store: ExtendedStore, id: str, step: str) -> list[Link]:
+    links = extended(previews(store)).steps(id)
+    if not (found := forgotten(links, step)):
+        raise unknown_step(id, links, step)
+    return found
+
+
+def _items(store: ExtendedStore, id: str) -> Iterator[tuple[Link, str | None]]:
+    """Yield the items of a job's streams, each with the step that emitted it."""
+    for last in store.last_items(id):
+        after = 0
+        while page := store.links(id, _PAGE, last.name, (last.name, after)):
+            yield from ((item, decode_item(item.result).step) for item in page if item.result is not None)
+            after = page[-1].n

@@ -1,0 +1,99 @@
+"""What a retry from a step would repeat and keep, for its confirmation."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from rota.admin.steps.waits import MAX_STEPS
+from rota.errors import MoveRefused
+from rota.model import JobRow, State
+from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, is_replaceable
+from rota.rules.steps.names import split_name
+from rota.rules.steps.restarts import forgotten, restart, unknown_step
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+from rota.tasks.steps.saved import SavedStep, describe, read_signal, step_links
+
+
+class RetryPlan(Struct, frozen=True):
+    """A job's steps, divided at the one from which it would be retried."""
+
+    job: JobRow
+    step: str
+    again: list[SavedStep]
+    """The steps that are forgotten. Like any retry, it also drops an earlier signal that was rejected or timed out uncaught."""
+    kept: list[SavedStep]
+    repaired: list[SavedStep]
+    """The kept gathers whose unsuccessful jobs are retried."""
+    once: set[str]
+    """The names of the gathers whose jobs run at most once."""
+    signals: list[str]
+    """The names of the signals that are forgotten with their steps, unless the retry keeps them."""
+
+    def effects(self, keep_signals: bool = False) -> list[tuple[str, str]]:
+        """Return what happens to each step. Only gathers and signals are listed without a limit."""
+        effects = [
+            (step.name, f"is kept, but retries its {_jobs(step.jobs.failed)} that did not succeed")
+            for step in self.repaired
+            if step.jobs is not None
+        ]
+        shown = [
+            step
+            for at, step in enumerate(self.again)
+            if at < MAX_STEPS or ((step.kind == "gather" or step.receives) and not step.error)
+        ]
+        kept = self.signals if keep_signals else ()
+        effects += [(step.name, _effect(step, step.name in self.once, step.name in kept)) for step in shown]
+        return effects + [(f"{len(self.again) - len(shown):,} more", "run again")] * (len(shown) < len(self.again))
+
+    def kept_names(self) -> str:
+        names = list(dict.fromkeys(step.name for step in self.kept))
+        return ", ".join(names[:MAX_STEPS]) + f" and {len(names) - MAX_STEPS:,} more" * (len(names) > MAX_STEPS)
+
+    def check_current(self, claim: int | None, state: str | None) -> None:
+        """Raise `MoveRefused` unless the job is as it was when the plan that the user confirmed was read."""
+        if (self.job.claim, self.job.state) != (claim, state):
+            raise MoveRefused(f"job {self.job.id} has changed meanwhile, so it was not retried: check what would run again")
+
+
+def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
+    """Raises `ConfigError` if the job has not saved the step, and `MoveRefused` if it is running."""
+    flows = extended(previews(store), needs="retry_from")
+    if job.state is State.RUNNING:
+        raise MoveRefused(f"job {job.id} is running, so it cannot be retried: cancel it first, or wait for it")
+    links = flows.steps(job.id)
+    if not (names := {link.name for link in forgotten(links, step)}):
+        raise unknown_step(job.id, links, step)
+    again: list[SavedStep] = []
+    kept: list[SavedStep] = []
+    for link in step_links(flows, job.id)[0]:
+        saved = describe(flows, link)
+        signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
+        if saved.kind == "attempt" and any(each.name == saved.name for each in again[-1:]):
+            continue
+        if saved.kind != "warning":
+            (again if link.name in names or (signal is not None and is_replaceable(signal, links)) else kept).append(saved)
+    once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}
+    settled = once | {link.name.removesuffix(CAUGHT) for link in links if link.name.endswith(CAUGHT)}
+    repaired = [step for step in kept if job.state.final and step.jobs and step.jobs.failed and step.name not in settled]
+    moves = restart(job.claim, forgotten(links, step), (), keep_signals=True).signals
+    found = (read_signal(flows, job.id, name) for name, _ in moves)
+    signals = list(dict.fromkeys(split_name(each.name)[0] for each in found if each and each.outcome is State.SUCCEEDED))
+    return RetryPlan(job, step, again, kept, repaired, once, signals)
+
+
+def _effect(step: SavedStep, once: bool, is_kept: bool) -> str:
+    if (jobs := step.jobs) is not None:
+        cancelled = f", and cancels the {jobs.open:,} unfinished" if jobs.open else ""
+        return f"enqueues its {_jobs(jobs.total)} again{' (despite at_most_once)' if once else ''}{cancelled}"
+    if step.receives:
+        if is_kept:
+            return f"the {step.kind} is kept, and is received again"
+        return f"waits for the {step.kind} again" if step.value is None else f"the {step.kind} must be sent again"
+    effects = {"sleep": "sleeps again", "any": "decides again", "error": "its caught error is forgotten"}
+    return effects.get(step.kind, "runs again")
+
+
+def _jobs(number: int) -> str:
+    return "1 job" if number == 1 else f"{number:,} jobs"

@@ -1,0 +1,124 @@
+"""Reads a job's steps, and what it waits for."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.admin.batches import job_logs
+from rota.codec.signal_types import SignalType, read_type
+from rota.model import AFTER, JobRow, Link, State, Waiting
+from rota.rules.explain.waits import Wait
+from rota.rules.logs import WARNINGS, lines_of
+from rota.rules.steps.names import EXPECTS, REJECTED, SKIPPED, split_name
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews, whole_result
+from rota.tasks.steps.saved import SavedStep, describe, step_links, unread_warnings
+
+MAX_STEPS = 100
+"""The most steps of a job that are described."""
+MAX_WARNINGS = 10
+"""The most warnings of a job that are shown."""
+_MAX_LINKS = 200
+"""The most links in which unfinished parents are looked for."""
+
+
+def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[SavedStep], int]:
+    """Return the job's last steps in the order in which they were saved, and the number of earlier ones.
+
+    Long values are `Cut`, unless `whole` is set.
+    """
+    if not job.claim:
+        return [], 0
+    flows = extended(previews(store))
+    saved, cancelled = step_links(flows, job.id)
+    shown = saved[-MAX_STEPS:]
+    if whole:
+        shown, flows = [replace(step, result=whole_result(flows, step)) for step in shown], extended(store)
+    return [describe(flows, step, cancelled) for step in shown], max(0, len(saved) - MAX_STEPS)
+
+
+class Marks(Struct, frozen=True):
+    """What a job has recorded about its steps, however many it has, and its warnings."""
+
+    expected: dict[str, SignalType]
+    """The types of its signals, by name."""
+    rejected: set[str]
+    """The names of the signals that did not fit their types."""
+    warnings: list[str]
+    """Where a run departed from the saved steps, oldest first, and then the warnings in the job's logs."""
+
+
+def marks_of(store: Store, job: JobRow) -> Marks:
+    flows = extended(previews(store))
+    links = flows.steps(job.id) if job.claim else []
+    tagged = [(*split_name(link.name), link) for link in links]
+    rejected = {name for name, tag, _ in tagged if tag == REJECTED}
+    warnings = [describe(flows, link).error or "" for _, tag, link in tagged if tag == SKIPPED]
+    warnings += unread_warnings(extended(store), job.id) if job.state.final else []
+    return Marks(expected_types(flows, links), rejected, warnings + _logged_warnings(store, job))
+
+
+def _logged_warnings(store: Store, job: JobRow) -> list[str]:
+    rows = [*job_logs(store, job.id), *extended(store).logs(job.id)] if job.claim else []  # of its calls, and its own
+    return list(dict.fromkeys(line.text for line in lines_of(rows) if line.logger == WARNINGS))
+
+
+def expected_types(store: Store, links: Iterable[Link]) -> dict[str, SignalType]:
+    """Return the type of each signal according to its last mark. A mark that describes no type withdraws the earlier ones."""
+    marks = sorted(
+        (link for link in links if split_name(link.name)[1] == EXPECTS), key=lambda link: (len(link.name), link.name)
+    )
+    last = {split_name(link.name)[0]: link for link in marks}  # a longer name has a higher number
+    return {name: kind for name, link in last.items() if (kind := read_type(whole_result(store, link))) is not None}
+
+
+def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
+    """Return the counts of the job's parents, its first links to them, and its link to its predecessor in its sequence."""
+    flows = extended(previews(store))
+    links = flows.links(job.id, _MAX_LINKS, AFTER)
+    predecessor = links.pop(0) if links and links[0].n == 0 else None
+    counts = flows.waiting([job.id], AFTER).get(job.id) if links else None
+    if counts is not None and predecessor is not None:
+        unfinished, succeeded = predecessor.outcome is None, predecessor.outcome is State.SUCCEEDED
+        failed = not unfinished and not succeeded
+        counts = Waiting(counts.total - 1, counts.succeeded - succeeded, counts.failed - failed, counts.open - unfinished)
+    return counts, links, predecessor
+
+
+def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
+    """Return the jobs or signals that a job waits for, or the step in which it sleeps."""
+    if job.state is not State.SCHEDULED:
+        return None
+    steps = steps_of(store, job)[0]
+    if job.listening and (pending := [step for step in steps if step.pending]):
+        expected = marks_of(store, job).expected
+        return Wait(
+            signals=[step.name for step in pending if step.kind == "signal"],
+            messages=[step.awaited for step in pending if step.kind == "message"],
+            any_of=list(dict.fromkeys(name for step in pending for name in step.names)),
+            expects={step.awaited: str(expected[step.name]) for step in pending if step.name in expected},
+        )
+    if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
+        asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now]
+        asleep = [step for step in asleep if not step.cancelled]
+        first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
+        return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
+    counts, links, predecessor = parents_of(store, job)
+    broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
+    name = None
+    if counts is None or not counts.open:
+        for step in steps:
+            if step.jobs is not None and step.jobs.open:
+                name, counts, links = step.name, step.jobs, extended(previews(store)).links(job.id, _MAX_LINKS, step.name)
+                break
+    unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
+    ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent
+    head = None if job.sequence is None or job.listening else extended(store).halted_job(job.sequence)
+    if head is not None:
+        return Wait(counts, name, unfinished, broken, ahead, halted_by=head.id, halt_reason=head.reason)
+    return Wait(counts, name, unfinished, broken, ahead)

@@ -1,0 +1,1 @@
+"""Unique keys in eager mode, and those that an open transaction holds."""

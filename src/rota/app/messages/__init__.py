@@ -1,0 +1,1 @@
+"""Sends messages and signals to jobs."""

@@ -1,0 +1,1 @@
+"""Turns the cells of a file or a DataFrame into arguments."""

@@ -1,0 +1,1 @@
+"""How the arguments and errors of steps are stored."""

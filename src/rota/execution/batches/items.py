@@ -1,0 +1,87 @@
+"""Builds the list that a batch's function gets, and gives each item its part of the result."""
+
+from __future__ import annotations
+
+import random
+from typing import Any
+
+from rota.codec import failure_of
+from rota.codec.converters.arrays import is_array_class
+from rota.codec.values import describe_type
+from rota.execution.attempt import Attempt
+from rota.execution.awaitables import check_awaited
+from rota.execution.batches.call import BatchCall
+from rota.execution.outcomes import conclude, outcome_of
+from rota.execution.success import success_with
+from rota.model import (
+    SUCCEEDED,
+    Outcome,
+)
+from rota.model.control import Abandon, find_job_control
+from rota.rules.batches import ROLLED_BACK, is_reordered
+from rota.rules.outcomes import Raised
+
+
+def arguments_of(call: BatchCall[Attempt], own: object) -> list[object]:
+    """Return the function's list, given the first job's item. An item that cannot be decoded fails alone."""
+    values = {call.first: own}
+    for item in call.others:
+        try:
+            if item.job.id not in call.outcomes:
+                [values[item]] = item.task.signature.decode(item.job.args)[1].values()
+        except BaseException as error:  # noqa: BLE001  # a type's own code may raise anything
+            call.outcomes[item.job.id] = conclude(item, Raised(error, failure_of(error)))
+    call.passed = sorted(values, key=lambda item: item.job.id)
+    call.values = [values[item] for item in call.passed]
+    call.argument = call.values.copy()
+    return call.argument
+
+
+def check_results(call: BatchCall[Attempt], value: Any) -> None:
+    """Raise `Abandon` unless the function returned `None` or one value for each item. A retry would only hide that."""
+    if value is not None and is_reordered(call.values, call.argument):
+        raise Abandon(
+            f"{call.first.task.name} changed the order of its list, so its results cannot be matched to the items: sort a "
+            "copy, and return the results in the original order"
+        )
+    has_rows = isinstance(value, list | tuple) or (is_array_class(type(value)) and value.ndim > 0)
+    if value is None or (has_rows and len(value) == len(call.passed)):
+        return
+    found = f"{len(value)} values" if has_rows else describe_type(value)
+    raise Abandon(
+        f"{call.first.task.name} got {len(call.passed)} items and returned {found}: return None, or a list with a result "
+        "or an exception for each item"
+    )
+
+
+def has_failed_item(call: BatchCall[Attempt], value: Any) -> bool:
+    """Return whether the results that `check_results` has accepted fail any item."""
+    return value is not None and any(_error_in(call.first, own) is not None for own in value)
+
+
+def _error_in(item: Attempt, own: object) -> BaseException | None:
+    try:
+        check_awaited(item.task, own)
+        error = own() if isinstance(own, type) and issubclass(own, BaseException) else own
+    except Exception as raised:  # noqa: BLE001
+        return raised
+    return error if isinstance(error, BaseException) else None
+
+
+def settle_results(call: BatchCall[Attempt], value: Any) -> Outcome:
+    """Give each item the outcome for its part of the returned value, and return that of the first job."""
+    jitter = random.random()  # noqa: S311  # the same for all, so that retried items are due together
+    outcomes: dict[str, Outcome] = {}
+    for item, own in zip(call.passed, [None] * len(call.passed) if value is None else value, strict=True):
+        if (error := _error_in(item, own)) is not None:
+            error = find_job_control(error) or error
+            outcomes[item.job.id] = outcome_of(item, Raised(error, failure_of(error)), jitter)
+        elif call.is_rolled_back:
+            outcomes[item.job.id] = ROLLED_BACK
+        elif item.task.keep_result:
+            outcomes[item.job.id] = success_with(item.task, item.job, own, log_failure=not item.finishing)
+        else:
+            outcomes[item.job.id] = SUCCEEDED
+    call.outcomes.update(outcomes)
+    call.first.stop_clock()
+    return outcomes[call.first.job.id]

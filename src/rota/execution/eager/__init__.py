@@ -1,0 +1,1 @@
+"""Eager mode, which runs each job in the caller."""

@@ -1,0 +1,1 @@
+"""Records attempts for the history."""

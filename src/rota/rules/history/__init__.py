@@ -1,0 +1,1 @@
+"""How the history and other stored series add up."""

@@ -1,0 +1,20 @@
+"""The names of the stored series that are not history. See `rota.stores.shared.series`."""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+
+RESUMED, WORKERS = "resumed", "workers"
+"""When queues were resumed, and the names of workers."""
+USAGE, STACK_REQUESTS, STACKS, DECLARATIONS = "usage", "stack-requests", "stacks", "declarations"
+"""The series about live workers, which a transfer leaves behind."""
+STREAKS, STREAKS_VERSION = "streaks", "streaks-version"
+"""One row for each task, and the row that every change of them swaps; see `rota.rules.history.streaks`."""
+AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
+AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))
+"""The audit log; see `rota.admin.audit`."""
+
+
+def position_of(name: str) -> int:
+    """Return the position of the row about a name, in a series with one row for each."""
+    return int.from_bytes(blake2b(name.encode(errors="replace"), digest_size=6).digest(), "big")

@@ -1,0 +1,26 @@
+"""The least time in which a limit lets a backlog through."""
+
+from __future__ import annotations
+
+import math
+
+from rota._utils.clock import Micros
+from rota.rules.limits.sizes import Rate, read_size
+from rota.rules.limits.status import LimitStatus
+
+
+def time_to_admit(limit: LimitStatus, jobs: int, run_time: Micros | None, now: Micros) -> Micros | None:
+    """Return the time until the last of `jobs` can start in this partition, if each costs one unit and runs for `run_time`.
+
+    Returns `None` if the limit's size is unknown, or if it limits concurrency and `run_time` is unknown.
+    """
+    if limit.size is None:
+        return None
+    size, closed = read_size(limit.size), (limit.closed_until or now) - now
+    if isinstance(size, Rate):
+        if limit.left is not None:
+            return max(closed, size.span(max(0, jobs - limit.left)))
+        return (limit.opens_at or now) - now + size.span(max(0, jobs - 1))
+    if run_time is None:
+        return None
+    return closed + math.ceil(max(0, jobs + limit.running - size.most) / size.most) * run_time

@@ -1,0 +1,90 @@
+"""The status of a limit partition for display: its size, its usage, and whether another job may start."""
+
+from __future__ import annotations
+
+import math
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota._utils.dataclass_view import like_dataclass
+from rota.model import LimitRow
+from rota.rules.limits import overridden
+from rota.rules.limits.admission import Usage, next_start, opens_at, units_in_use
+from rota.rules.limits.sizes import Rate, Size
+
+
+@like_dataclass
+class LimitStatus(Struct, frozen=True):
+    """The size and usage of one limit partition. Sizes are strings in the declared notation, such as `2` and `10/m`."""
+
+    name: str
+    key: str
+    """The partition key as JSON. Empty if the limit has no key function, or if no job is using the limit."""
+    tasks: list[str]
+    """This app's tasks that have the limit. Empty if the app does not have their code."""
+    declared: str | None
+    """The size declared in this app's code, if any."""
+    set: str | None
+    """The run-time override, if any."""
+    size: str | None
+    """The effective size: the key's, the override, or else the declared size. One of the wrong kind is ignored."""
+    running: int
+    held: int
+    full: bool
+    """Whether no job may start now."""
+    opens_at: Micros | None
+    """When the next job may start, if the partition is full and does not need a running job to end first."""
+    started_at: Micros | None
+    """When the last job started, for a rate limit."""
+    closed_until: Micros | None
+    """The end of a cooldown that a job requested."""
+    burst: int | None = None
+    """For a rate with a burst or costs, how many units it can save up."""
+    left: int | None = None
+    """How many of those units are available now. It is negative while a debt is paid off."""
+    key_size: str | None = None
+    """The size that was set for this key, if any."""
+
+
+def limit_status(
+    row: LimitRow,
+    tasks: list[str],
+    declared: Size | None,
+    override: Size | None,
+    now: Micros,
+    cost: int | None = None,
+    key_size: Size | None = None,
+) -> LimitStatus:
+    """Combine a stored partition with the declared size and the override of its limit, and with the size of its key.
+
+    With a job's `cost`, `opens_at` is when the bucket has that cost. A dearer job may be behind that job, or cancelled.
+    """
+    size = key_size or override if declared is None else overridden(overridden(declared, override), key_size)
+    closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
+    opening: Micros | None = closed or now
+    usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None)
+    if size is not None and (declared is not None or row.used is None):  # an override does not show the burst
+        opening = opens_at(size, usage, now)
+    bucket = size if isinstance(size, Rate) and size.is_bucket else None
+    full = opening != now
+    if bucket is not None and cost is not None:
+        opening = next_start(bucket, replace(usage, wanted=None), now, cost)
+    return LimitStatus(
+        name=row.name,
+        key=row.key,
+        tasks=tasks,
+        declared=None if declared is None else str(declared),
+        set=None if override is None else str(override),
+        size=None if size is None else str(size),
+        running=row.running,
+        held=row.held,
+        full=full or opening != now,
+        opens_at=opening if opening != now else None,
+        started_at=row.started_at,
+        closed_until=closed,
+        burst=None if bucket is None else bucket.burst,
+        left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
+        key_size=None if key_size is None else str(key_size),
+    )

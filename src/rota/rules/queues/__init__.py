@@ -1,0 +1,1 @@
+"""Which queues are paused, and which a worker serves."""

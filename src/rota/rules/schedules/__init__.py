@@ -1,0 +1,1 @@
+"""When periodic jobs run, and which missed runs catch up."""

@@ -1,0 +1,1 @@
+"""How steps are stored, replayed and retried."""

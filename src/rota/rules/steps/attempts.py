@@ -1,0 +1,67 @@
+"""The failed attempts of a step that has retries of its own: how they are stored, and what follows each."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import msgspec
+from msgspec import Struct
+
+from rota._utils.clock import Micros
+from rota.model.control import JobControl, Retry
+from rota.rules.retry import BadWait, RetryPolicy
+from rota.rules.steps.names import ATTEMPT, REJECTED, stored_name
+from rota.rules.steps.replay import FailedTry
+
+
+class FailedAttempt(Struct, frozen=True, omit_defaults=True):
+    """One call of a step's function that raised or timed out."""
+
+    number: int
+    max_attempts: int
+    summary: str
+    """The class and message of its error."""
+    until: Micros | None = None
+    """When the next attempt is due, unless this was the last."""
+    error: FailedTry | None = None
+    """The error of the last attempt, which the task gets."""
+    tries: int = 0
+    """How many errors the task had got from the step before. A task that calls the step again starts another count."""
+
+
+read_attempt = msgspec.json.Decoder(FailedAttempt).decode
+
+
+def attempt_name(step: str, index: int) -> str:
+    """Return the stored name of a step's failed attempt. It ends with the tag whose links a manual retry deletes."""
+    return stored_name(stored_name(step, ATTEMPT, index), REJECTED)
+
+
+def failed_attempts(saved: Mapping[str, str], step: str) -> list[FailedAttempt]:
+    """Return a step's failed attempts among a job's saved entries, oldest first."""
+    found: list[FailedAttempt] = []
+    while (text := saved.get(attempt_name(step, len(found)))) is not None:
+        found.append(read_attempt(text))
+    return found
+
+
+def is_for_job(error: BaseException) -> bool:
+    """Return whether a step's error is addressed to its job, and so is no failed attempt of the step."""
+    return isinstance(error, JobControl) and not (isinstance(error, Retry) and not error.limit)
+
+
+def next_delay(error: BaseException, attempt: int, max_attempts: int, policy: RetryPolicy, draw: float) -> Micros | None:
+    """Return the delay after this failed attempt, or `None` if it was the last.
+
+    >>> from rota.rules.retry import DEFAULT
+    >>> [next_delay(OSError(), attempt, 3, DEFAULT, 0.5) for attempt in (1, 2, 3)]
+    [3000000, 18000000, None]
+    """
+    if attempt >= max_attempts:
+        return None
+    if isinstance(error, Retry):
+        return error.wait
+    try:
+        return policy.wait(attempt, error, draw)
+    except BadWait as bad:
+        return bad.fallback

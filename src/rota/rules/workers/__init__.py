@@ -1,0 +1,1 @@
+"""When a worker counts as dead, and how many jobs it prefetches."""

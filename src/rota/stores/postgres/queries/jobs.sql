@@ -1,0 +1,621 @@
+-- The named queries that are specific to Postgres. Each is one statement.
+--
+-- Rows are found with `id = any(array)`, which stays an index scan, whereas a join against a batch can turn into a sequential
+-- scan. The data for each row of a batch is looked up by id in one jsonb parameter. Frequent queries use cached, index-scan
+-- plans (see `PlanMode` in pool.py); searches, counts and pruning are planned on every execution. If many rows need the clock,
+-- it is read in a subquery, which is evaluated once.
+
+-- fragment: each_job
+jsonb_array_elements(:jobs) as job
+
+-- name: insert
+-- Insert jobs, skipping those whose id or key is taken, and wake idle workers. Returns how many were added and, if some were
+-- not, the ids of the added ones for `undo_insert`.
+with arrived as (
+    {insert_jobs}
+    where (select true from rota_history where id = {new.id}) is null
+    on conflict do nothing
+    returning id, {arrival_columns}
+)
+select (select count(*) from arrived),
+       case when (select count(*) from arrived) < jsonb_array_length(:jobs)
+            then (select json_agg(id)::text from arrived) end,
+       ({wake_for_arrived} where :notifies)
+
+-- name: insert_alike
+-- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id.
+with arrived as (
+    insert into rota_jobs ({plain_columns})
+    select job.key::uuid, :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
+           (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
+           :max_attempts, :key_waiting, (select :now), :context
+    from jsonb_each_text(:jobs) as job
+    where (select true from rota_history where id = job.key::uuid) is null
+    on conflict do nothing
+    returning id, {arrival_columns}
+)
+select (select count(*) from arrived),
+       case when (select count(*) from arrived) < (select count(*) from jsonb_object_keys(:jobs))
+            then (select json_agg(id)::text from arrived) end,
+       ({wake_for_arrived} where :notifies)
+
+-- name: insert_strict
+-- Add jobs that have no key, or fail if any id is taken, so that a batch is all or none in one round trip. The id of a finished
+-- job becomes null, which the table refuses.
+with arrived as (
+    insert into rota_jobs ({plain_columns})
+    select case when (select true from rota_history where id = {new.id}) is null then {new.id} end, {new.task}, {new.queue},
+           {new.args}, {new.priority}, {new_due}, {new_state}, {new.max_attempts}, {new.key_waiting}, :now, {new.context}
+    from {each_job}
+    returning {arrival_columns}
+)
+{wake_for_arrived} where :notifies
+
+-- name: insert_alike_strict
+-- The same for the parameters of `insert_alike`.
+with arrived as (
+    insert into rota_jobs ({plain_columns})
+    select case when (select true from rota_history where id = job.key::uuid) is null then job.key::uuid end,
+           :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
+           (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
+           :max_attempts, :key_waiting, (select :now), :context
+    from jsonb_each_text(:jobs) as job
+    returning {arrival_columns}
+)
+{wake_for_arrived} where :notifies
+
+-- name: undo_insert
+-- Delete the jobs that an insert of this transaction reported as added.
+delete from rota_jobs where id = any(array(select value::uuid from jsonb_array_elements_text(:jobs)))
+
+-- name: compare
+-- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
+-- A key that lasts until the job starts is gone after the first claim.
+select job ->> 0,
+       task = job ->> 1 and args = job ->> 2 and context is not distinct from job ->> 4
+       and (key is not distinct from job ->> 3 or (key is null and key_waiting and claim > 0))
+from jsonb_array_elements(:jobs) as job
+cross join lateral (
+    select task, args, key, key_waiting, claim, context from rota_jobs where id = (job ->> 0)::uuid
+    union all
+    select task, args, key, key_waiting, claim, context from rota_history where id = (job ->> 0)::uuid
+    offset 0
+) as stored
+
+-- name: insert_one
+-- Insert a job, unless its id or key is taken, and wake workers for it. Costs half as much as a batch of one.
+{insert_one}
+returning (
+    select count(pg_notify(channel, {payload}))
+    from (select queue, (state = 'queued')::integer as jobs, case when state = 'scheduled' then due - :now end as timer_in) as a
+    cross join {channels_to_wake}
+    where :notifies
+)
+
+-- name: copy
+-- Insert many jobs. The columns that differ between jobs come first, so that the rest of a line can be cached.
+copy rota_jobs (id, args, context, task, queue, priority, due, state, max_attempts, key, key_waiting, created_at) from stdin
+
+-- name: clock
+-- The server's clock.
+select :now
+
+-- name: newest_finished
+-- The finished job that was created last.
+select id from rota_history order by id desc limit 1
+
+-- name: finished
+-- Those of these ids that are finished jobs.
+select id from rota_history where id in :ids
+
+-- name: async_commit
+-- Do not wait for the disk when this transaction commits.
+select set_config('synchronous_commit', 'off', true)
+
+-- name: idle_timeout
+-- Abort this transaction if its client stalls, since a frozen process would keep its locks. It is set per transaction, because
+-- session settings do not work behind a pooler.
+select set_config('idle_in_transaction_session_timeout', :timeout, true)
+
+-- name: async_commit_idle_timeout
+-- Both `async_commit` and `idle_timeout`.
+select set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', :timeout, true)
+
+-- fragment: worker_has_jobs
+-- Whether jobs wait in the queues of the worker `w`.
+case when w.queues is null
+     then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
+     else (select true
+           from jsonb_array_elements_text(w.queues::jsonb) as q (name)
+           cross join lateral (
+               select 1
+               from rota_jobs
+               where queue = q.name and state = 'queued' and worker is null
+               order by priority desc, due, id
+               limit 1
+           ) as first
+           limit 1)
+end
+
+-- fragment: all_queues
+-- The name of the pause of all queues: `rota.rules.queues.pauses.ALL_QUEUES`.
+chr(31) || 'all queues'
+
+-- fragment: skipped_queues
+-- An array of the names of the pauses that are in force, if the request skips paused queues.
+array(select name from rota_queues where :skip_paused and (paused_until is null or paused_until > :now))
+
+-- fragment: ids_within_max_bytes
+-- The ids of `listed`, which is in claim order, up to the job whose arguments reach `max_bytes`. `octet_length` does not read a
+-- large value.
+select id
+from (select id, sum(size) over (rows unbounded preceding) - size as before from listed) as sized
+where before < :max_bytes
+
+-- fragment: claimed.expires_in
+-- `claimed_columns` are the fields of `Claimed`.
+expires_at - (select :now)
+
+-- fragment: claimed.spared
+coalesce(spared, 0) as spared
+
+-- name: claim
+-- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
+-- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
+-- Queues are read one by one because, before PostgreSQL 17, a condition on an array of queues loses the index order.
+-- Each queue is read from a position, [queue, priority, due, id], which is its start or where the last claim stopped. While any
+-- transaction holds a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities
+-- still come first. A newer job that is due before the last claimed one is found by the next claim from the start.
+with this_worker as (select id from rota_workers where id = :worker for key share)
+update rota_jobs set {set_claimed}
+where id = any(array(
+    with listed as (
+        select first.*
+        from this_worker
+        cross join lateral (
+            select last ->> 0 as queue, (last ->> 1)::bigint as priority, (last ->> 2)::bigint as due, (last ->> 3)::uuid as id
+            from jsonb_array_elements(:positions) as last
+        ) as q
+        cross join lateral (
+            -- Three ranges of the index, in order. A later one is not read if the earlier ones fill the limit.
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority > q.priority
+                order by priority desc, due, id
+                limit :limit
+                for update skip locked
+            ) as greater
+            union all
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority = q.priority
+                  and (due, id) > (q.due, q.id)
+                order by due, id
+                limit :limit
+                for update skip locked
+            ) as equal
+            union all
+            select * from (
+                select id, priority, due, octet_length(args) as size
+                from rota_jobs
+                where queue = q.queue and state = 'queued' and worker is null and priority < q.priority
+                order by priority desc, due, id
+                limit :limit
+                for update skip locked
+            ) as less
+            limit :limit
+        ) as first
+        where not array[q.queue, {all_queues}] && {skipped_queues}
+        order by first.priority desc, first.due, first.id
+        limit :limit
+    )
+    {ids_within_max_bytes}
+))
+and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+returning {claimed_columns}
+
+-- name: lock_completed
+-- Lock the jobs whose claim is current, in id order like every transaction that locks several: the claim by id.
+select count(*)
+from (
+    select 1
+    from rota_jobs
+    where id in :ids and worker = :worker and claim = (:ends -> (id::text))::integer
+    order by id
+    for update
+) as locked
+
+-- fragment: current_claims
+-- Whether a job's claim is current. `:ends` has an `End` by id.
+id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> {end.claim})::integer
+
+-- name: succeed
+-- Move succeeded jobs to `rota_history`, if their claim is current.
+with done as (delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry)
+{insert_finished} 'succeeded', due, (select :now), (entry ->> {end.took})::bigint, entry ->> {end.result}, entry ->> {end.reason}
+from done as j
+returning id
+
+-- name: drop
+-- Delete finished jobs that are not to be kept, if their claim is current.
+with done as (
+    delete from rota_jobs where {current_claims} returning id, claim
+), deleted_attempts as (
+    delete from rota_attempts where job = any(array(select id from done where claim > 1))
+), deleted_logs as (
+    delete from rota_logs where job = any(array(select id from done))
+), ended_links as (
+    update rota_links set stage = 'ended', outcome = null where parent = any(array(select id from done)) and stage || '' = 'new'
+)
+select id from done
+
+-- name: fail
+-- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
+with done as (
+    delete from rota_jobs
+    where {current_claims} and (halt or (:ends -> (id::text)) ->> {end.only_halting} is null)
+    returning *, :ends -> (id::text) as entry
+), recorded as (
+    insert into rota_attempts (job, {attempt_columns})
+    select id, claim, claim - excused, worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
+    from done
+)
+{insert_finished} entry ->> {end.state}, due, (select :now), (entry ->> {end.took})::bigint, null, entry ->> {end.reason}
+from done as j
+returning id
+
+-- fragment: listens
+(:ends -> (id::text)) ->> {end.listens} = 'true'
+
+-- fragment: parks
+((:ends -> (id::text)) ->> {end.parked} = 'true' and (waits > 0 or {listens}))
+
+-- name: put_back
+-- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
+-- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
+-- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
+-- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
+with owned as materialized (
+    select id, claim, excused, cancelling, :ends -> (id::text) as entry
+    from rota_jobs
+    where {current_claims}
+    for update
+), requeued as (
+    update rota_jobs
+    set state = case when woken and {listens} then 'queued'
+                     when ((:ends -> (id::text)) ->> {end.wait})::bigint > 0 or {parks} then 'scheduled' else 'queued' end,
+        due = case when woken and {listens} then :now
+                   when {parks} then :never
+                   else coalesce(:now + ((:ends -> (id::text)) ->> {end.wait})::bigint, due) end,
+        not_before = :now + ((:ends -> (id::text)) ->> {end.own_wait})::bigint,
+        listening = nullif({listens}, false),
+        woken = null,
+        reason = (:ends -> (id::text)) ->> {end.reason},
+        excused = excused + ((:ends -> (id::text)) ->> {end.excused})::integer,
+        spared = case when (:ends -> (id::text)) ->> {end.cause} is null then spared else coalesce(spared, 0) + 1 end,
+        looks = ((:ends -> (id::text)) ->> {end.looks})::integer,
+        expires_at = case when (:ends -> (id::text)) ->> {end.outcome} = 'released'
+           and (:ends -> (id::text)) ->> {end.took} = '0' then expires_at end,
+        at_most_once = case when (:ends -> (id::text)) ->> {end.keeps_start} = 'true' then at_most_once end,
+        worker = null,
+        claimed_at = null
+    where id = any(array(select id from owned where not cancelling))
+), cancelled as (
+    delete from rota_jobs where id = any(array(select id from owned where cancelling)) returning *
+), kept as (
+    {insert_finished} 'cancelled', due, :now, ((:ends -> (id::text)) ->> {end.took})::bigint, null, 'cancelled while running'
+    from cancelled as j
+), recorded as (
+    insert into rota_attempts (job, {attempt_columns})
+    select id, claim, claim - excused, :worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
+           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
+    from owned
+), forgotten as (
+    delete from rota_attempts as a
+    where job = any(array(select id from owned where claim > 100)) and outcome in ('snoozed', 'released')
+      and claim <= ((:ends -> (job::text)) ->> {end.claim})::integer - 100
+)
+select id from owned
+
+-- name: progress
+-- Store the progress of running jobs, if their claim is current: [claim, progress] by id. Locked jobs are skipped, so that a
+-- heartbeat never waits for a transaction that is finishing one.
+update rota_jobs
+set progress = (:reports -> (id::text)) ->> 1
+where id = any(array(
+    select id
+    from rota_jobs
+    where id in :ids and worker = :worker and claim = ((:reports -> (id::text)) ->> 0)::integer
+    for update skip locked
+))
+
+-- name: promote
+-- Queue the scheduled jobs that are due, earliest first, wake idle workers, and return how many. The lock does not conflict
+-- with that of `lock_holder`.
+with arrived as (
+    update rota_jobs
+    set state = 'queued'
+    where id = any(array(
+        select id
+        from rota_jobs
+        where {is_scheduled} and due <= :now
+        order by due
+        limit :limit
+        for no key update skip locked
+    ))
+    returning {arrival_columns}
+)
+select (select count(*) from arrived), ({wake_for_promoted})
+
+-- name: lock_expired
+-- The waiting jobs whose expiry time has come, except those that another transaction is changing.
+select id, queue, task from rota_jobs where {may_expire} and expires_at <= :now order by expires_at limit :limit
+for update skip locked
+
+-- name: lock_own_jobs
+-- Those of these jobs that belong to a worker and that no other transaction is finishing, locked until this one ends.
+select id, claim from rota_jobs where id in :ids and worker = :worker for update skip locked
+
+-- name: finalize
+-- Move unfinished jobs to `rota_history` in a final state. A job that waited for other jobs gets its own due time back.
+with done as (delete from rota_jobs where id in :ids returning *)
+{insert_finished} :state, {own_due}, :now, null, null, :reason
+from done as j
+
+-- name: lock_unfinished
+-- The states of those of these jobs that are unfinished, locked until the transaction ends. The lock does not conflict with
+-- that of `lock_holder`, so an edit does not wait for a transaction that joined the job.
+select id, {job_state} from rota_jobs where id in :ids order by id for no key update
+
+-- name: lock_finished
+-- The states of those of these jobs that are finished, locked until the transaction ends.
+select id, state from rota_history where id in :ids order by id for update
+
+-- name: retry_finished
+-- Requeue finished jobs, except those whose key is taken, and return their ids.
+with requeued as ({requeue_finished} returning id)
+delete from rota_history where id = any(array(select id from requeued)) returning id
+
+-- fragment: final_state
+-- What the index of finished jobs is on.
+state
+
+-- fragment: is_recent
+id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
+
+-- name: tables
+-- Whether the tables exist, and whether their schema does.
+select to_regclass(:migrations) is not null, exists (select 1 from pg_namespace where nspname = :schema)
+
+-- name: existing_tables
+-- The tables in the schema of the table of migrations.
+select relname::text
+from pg_class
+where relkind in ('r', 'p')
+  and relnamespace = (select typnamespace from pg_type where oid = pg_typeof(null::rota_migrations))
+
+-- name: lock_migrations
+-- Allow one migration at a time per schema. The lock ends with the transaction.
+select pg_advisory_xact_lock(hashtext('rota'), hashtext(:schema))
+
+-- name: standard_strings
+-- Read backslashes in string literals as ordinary characters, until the transaction ends.
+select set_config('standard_conforming_strings', 'on', true)
+
+-- name: set_encoding
+-- Change the client's encoding, until the transaction ends.
+select set_config('client_encoding', :name, true)
+
+-- name: valid_indexes
+-- The indexes in the schema that are complete. An interrupted concurrent build leaves an invalid one.
+select relname::text
+from pg_index
+join pg_class as c on c.oid = indexrelid
+join pg_namespace as n on n.oid = relnamespace
+where nspname = :schema and indisvalid
+
+-- name: try_lock_indexes
+-- Allow one builder of indexes per schema, until the session ends. It never waits: the build would wait for its snapshot.
+select pg_try_advisory_lock(hashtext('rota indexes'), hashtext(:schema))
+
+-- name: no_timeouts
+-- Let this session's statements take as long as they need.
+select set_config(name, '0', false) from pg_settings where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout')
+
+-- name: migration_lock_holders
+-- The sessions that hold the migration lock.
+select a.pid, a.usename, a.application_name, host(a.client_addr), a.state,
+       to_char(a.xact_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS'), l.pid is null
+from pg_locks as l
+left join pg_stat_activity as a on a.pid = l.pid
+where l.locktype = 'advisory' and l.granted and l.objsubid = 2
+  and l.database = (select oid from pg_database where datname = current_database())
+  and l.classid = (hashtext('rota')::bigint & 4294967295)::oid and l.objid = (hashtext(:schema)::bigint & 4294967295)::oid
+
+-- name: table_lock_holders
+-- Other sessions that have a lock on a table, oldest transaction first.
+select a.pid, a.usename, coalesce(nullif(a.application_name, ''), a.backend_type), host(a.client_addr), a.state,
+       to_char(a.xact_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS'), l.pid is null
+from (select distinct pid from pg_locks where relation = to_regclass(:table) and granted) as l
+left join pg_stat_activity as a on a.pid = l.pid
+where l.pid is distinct from pg_backend_pid()
+order by a.xact_start
+limit 3
+
+-- name: set_lock_timeout
+-- Limit this transaction's lock waits. While it waits for a table lock, all later users of the table wait too.
+select set_config('lock_timeout', :timeout, true)
+
+-- name: sizes
+-- The estimated number of rows in each table.
+select relname, greatest(reltuples, 0)::bigint
+from pg_class
+join pg_namespace as n on n.oid = relnamespace
+where nspname = :schema and relkind = 'r' and starts_with(relname, 'rota_')
+
+-- name: health
+-- The server's clock and version, the table sizes, and the relevant settings.
+select :now, current_setting('server_version'), current_database(), pg_total_relation_size(:jobs_table::regclass),
+       pg_total_relation_size(:finished_table::regclass), current_setting('synchronous_commit'), current_setting('fsync'),
+       current_setting('autovacuum'), pg_is_in_recovery(),
+       -- Only if set for the server or database: a read-only user may be monitoring the store for others.
+       (select setting = 'on' and source in ('configuration file', 'database', 'command line')
+        from pg_settings where name = 'default_transaction_read_only'),
+       (select sum(numbackends)::bigint from pg_stat_database),
+       current_setting('max_connections')::bigint - current_setting('superuser_reserved_connections')::bigint,
+       (select max(version) from rota_migrations), current_setting('transaction_isolation')
+
+-- name: oldest_transaction
+-- The transaction that has been blocking vacuum for longest.
+select pid, coalesce(usename, ''), coalesce(application_name, ''), extract(epoch from now() - xact_start)::bigint
+from pg_stat_activity
+where backend_xmin is not null and xact_start < now() - :timeout::interval and backend_type = 'client backend'
+order by xact_start
+limit 1
+
+-- name: begin
+-- Begin a transaction of several round trips. The isolation level is explicit, because it cannot be set for the session behind
+-- a pooler.
+begin isolation level read committed
+
+-- name: commit
+-- Commit it.
+commit
+
+-- fragment: partition_is_due
+look_at <= :now
+  and (
+      name in :names
+      or (
+          select true
+          from rota_jobs
+          where state = 'held' and held_limit = r.name and held_key = r.key
+            and task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker))
+          limit 1
+      )
+  )
+
+-- fragment: candidate.claim
+-- `candidate_columns` are what `claimed_columns` reads, as it will be after the claim.
+claim + 1 as claim
+
+-- fragment: candidate.key
+case when key_waiting then null else key end as key
+
+-- fragment: candidate.expires_in
+expires_at
+
+-- fragment: candidate.spared
+coalesce(spared, 0) as spared
+
+-- fragment: candidates_within_max_bytes
+-- Like `ids_within_max_bytes`, with all columns.
+select {claimed_columns}, held_limit, held_key
+from (
+    select *, sum(octet_length(args)) over (rows unbounded preceding) - octet_length(args) as before
+    from listed
+) as sized
+where before < :max_bytes
+
+-- fragment: permit_job
+-- A row if the job that took `permit` is still running.
+select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null
+
+-- fragment: permit_rows
+-- The permit rows of the partition `r`, without reading the deleted ones that an old snapshot keeps. The search starts at the newest
+-- numbered row, which is therefore not deleted while the partition is in use. If it is, the one before it is as correct.
+(
+    (select *, false as newest from rota_places where {is_permit_of_r} and number is null order by number)
+    union all
+    select p.*, p.number = latest.number
+    from ({newest_permit_row}) as latest
+    cross join lateral (
+        select * from rota_places where {is_permit_of_r} and number >= latest.oldest order by number
+    ) as p
+) as permit_row
+
+-- fragment: is_permit_of_r
+name collate "C" = r.name and key collate "C" = r.key
+
+-- fragment: newest_permit_row
+select number, oldest from rota_places where {is_permit_of_r} and number is not null order by number desc limit 1
+
+-- fragment: next_number
+-- Follows the `number`s of a partition's rows. The clock also puts it after those of deleted rows.
+greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
+
+-- fragment: holds_jobs
+{has_held_job}
+
+-- fragment: has_held_job
+(select true from rota_jobs where state = 'held' and held_limit = part ->> 0 and held_key = part ->> 1 limit 1)
+
+-- fragment: is_unsurveyed
+-- Whether the held jobs of the partition (`name`, `key`) are read from the start of the index. See `held_ranges.sql`.
+true
+
+-- fragment: is_known_task
+(:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+and task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
+
+-- fragment: first_held
+select id
+from rota_jobs
+where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_known_task}
+order by priority desc, due, id
+limit :many
+
+-- fragment: held_queues
+-- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
+with recursive hop (name, key, queue) as (
+    select name, key,
+           (select queue from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key order by queue limit 1)
+    from (select part ->> 0 as name, part ->> 1 as key from jsonb_array_elements(:partitions) as part) as p
+    where {is_unsurveyed}
+    union all
+    select name, key,
+           (select queue
+            from rota_jobs
+            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue
+            order by queue
+            limit 1)
+    from hop
+    where queue is not null
+)
+
+-- fragment: released
+{released_by_hop}
+
+-- fragment: released_by_hop
+select first.id
+from hop
+cross join lateral (
+    select * from ({first_held} for update skip locked) as claimable
+    union all
+    select * from ({first_held} for no key update skip locked) as joined_too
+) as first
+
+-- fragment: partition_is_idle
+look_at is null
+  and coalesce(keep_until, 0) < :now
+  and coalesce(closed_until, 0) < :now
+  and (select true
+       from rota_places as p
+       cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+       where p.name = r.name and p.key = r.key
+         and (select true from rota_jobs
+              where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
+       limit 1) is null
+  and not exists (select 1 from rota_tallies as t where t.name = r.name and t.key = r.key)
+
+-- fragment: job_size
+500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
+    select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0)) from rota_attempts where job = id
+), 0)::bigint + coalesce((select sum(octet_length(data)) from rota_logs where job = id), 0)::bigint
+
+-- fragment: held_by
+-- The limit and key of the partition that holds an imported job.
+{row.held_by}::jsonb ->> 0, {row.held_by}::jsonb ->> 1

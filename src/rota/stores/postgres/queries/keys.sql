@@ -1,0 +1,32 @@
+-- Postgres's parts of the queries of lasting keys.
+
+-- fragment: key_entries
+select entry ->> 0 as task, entry ->> 1 as key, (entry ->> 2)::uuid as job, (entry ->> 3)::bigint as created_at,
+       (entry ->> 4)::bigint as expires_at, entry ->> 5 as digest, nullif(entry ->> 6, '[]') as jobs,
+       (entry ->> 7)::bigint as span
+from jsonb_array_elements(:entries) as entry
+
+-- fragment: key_of_entry
+lateral (select * from rota_keys where task = e.task and key = e.key offset 0) as k
+
+-- fragment: first_expired_keys
+-- It skips those that an insert is taking.
+ctid = any(array(select ctid from rota_keys where expires_at <= :now order by expires_at limit :limit for update skip locked))
+
+-- fragment: request_has_job
+exists (
+    select from jsonb_array_elements_text(jobs::jsonb) as e (id)
+    where (select 1 from rota_jobs as j where j.id = e.id::uuid) is not null
+       or (select 1 from rota_history as h where h.id = e.id::uuid) is not null
+    offset 0
+)
+
+-- name: lock_holder
+-- The same as `holder`, and keep a waiting job from being claimed until the transaction ends.
+-- Claims skip a row that has this weakest of locks, and any number of transactions can share it. A running job is not locked,
+-- because its worker would wait to finish it. The notification is unconditional: a worker that is busy now may skip the job
+-- and be idle by the commit.
+with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share)
+select id, case when :notifies then pg_notify(:channel, '')::text else '' end from waiting
+union all
+select id, '' from rota_jobs where key = :key and task = :task and worker is not null

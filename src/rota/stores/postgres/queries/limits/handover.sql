@@ -1,0 +1,164 @@
+-- Postgres's queries for passing on permits and reserving start times.
+
+-- name: hand_over
+-- Apply `rota.rules.limits.handover` to locked partitions whose permits were just freed: [name, key, declared size, tasks]. Returns
+-- the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a recheck.
+-- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
+with recursive freed as materialized (
+    select r.name, r.key, part -> 3 as tasks, r.closed, p.stale, p.next, p.oldest,
+           coalesce(substring({key_size} from '^[0-9]+$')::bigint,
+                    (select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
+                    (part ->> 2)::bigint)
+           - coalesce(p.running, 0)
+           - (select coalesce(sum(taken), 0) from rota_tallies where name = r.name and key = r.key) as free
+    from jsonb_array_elements(:partitions) as o (part)
+    cross join lateral (
+        select name, key, coalesce(closed_until > :now, false) as closed
+        from rota_rooms
+        where name = part ->> 0 and key = part ->> 1 and look_at + 0 is not null
+        offset 0
+    ) as r
+    cross join lateral (
+        select sum(running)::bigint as running, array_agg(id) filter (where running = 0 and not newest) as stale,
+               {next_number} as next, min(number) filter (where running > 0 or newest) as oldest
+        from (
+            select id, number, newest,
+                   (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
+            from {permit_rows}
+            offset 0
+        ) as recorded
+    ) as p
+), other_due as materialized (
+    select name, key
+    from rota_rooms as r
+    where (name, key) not in (select name, key from freed) and {partition_is_due}
+    limit :many + 1
+), hop (name, key, tasks, closed, free, queue) as (
+    select name, key, tasks, closed, free,
+           (select min(queue) from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key)
+    from (
+        select name, key, tasks, closed, free from freed
+        union all
+        -- As if in a cooldown, so that its first job stops the handover.
+        select name, key, '[]', true, 1 from other_due where exists (select 1 from freed)
+    ) as p
+    where {is_unsurveyed}
+    union all
+    select name, key, tasks, closed, free,
+           (select min(queue)
+            from rota_jobs
+            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
+    from hop
+    where queue is not null
+), waiting as materialized (
+    select *, row_number() over (partition by name, key order by priority desc, due, id) as position
+    from (
+        select j.id, j.priority, j.due, name, key, free, true as held,
+               not closed and tasks ? j.task and j.queue in :queues
+                   and not array[j.queue, {all_queues}] && {skipped_queues} as eligible
+        from ({successors}) as j
+        union all
+        select j.id, j.priority, j.due, f.name, f.key, f.free, false, coalesce(not f.closed and f.tasks ? j.task, false)
+        from ({queued_rivals}) as j
+        left join lateral (
+            select * from freed where j.held_limit is not null and name = j.held_limit and key = j.held_key offset 0
+        ) as f on true
+    ) as either
+), chosen as materialized (
+    select id
+    from (
+        select id, priority, due, bool_and(eligible) over (order by priority desc, due, id) as reached
+        from waiting
+        where name is null or position <= free
+    ) as ordered
+    where reached
+      and exists (select 1 from rota_workers where id = :worker)
+      and (select count(*) from other_due) <= :many
+    order by priority desc, due, id
+    limit :limit
+), locked as materialized (
+    -- An edit may have changed a job since the snapshot. Its new row has another `ctid`, and is left alone.
+    select j.id, j.held_limit, j.held_key, j.state = 'held' as held
+    from chosen
+    cross join lateral (select ctid as seen from rota_jobs where id = chosen.id offset 0) as s
+    cross join lateral (
+        select id, ctid as latest, held_limit, held_key, state from rota_jobs where id = chosen.id for update skip locked
+    ) as j
+    where j.latest = s.seen
+), by_id as materialized (
+    select jsonb_object_agg(id, jsonb_build_array(held_limit, held_key)) as partitions from locked
+), taken as (
+    update rota_jobs
+    set state = 'queued', {set_claimed}, held_limit = null, held_key = null
+    where id = any(array(select id from locked))
+    returning {claimed_columns},
+              (select partitions from by_id) -> (id::text) ->> 0 as limit_name,
+              (select partitions from by_id) -> (id::text) ->> 1 as limit_key
+), forgotten as (
+    delete from rota_places where id = any(array(select unnest(stale) from freed))
+), recorded as (
+    insert into rota_places (name, key, taken, jobs, number, oldest)
+    select name, key, count(id), jsonb_object_agg(id, claim) filter (where id is not null), min(next), min(oldest)
+    from (
+        select limit_name as name, limit_key as key, id, claim, null::bigint as next, null::bigint as oldest from taken
+        union all
+        select name, key, null, null, next, coalesce(oldest, next) from freed
+    ) as permits
+    group by 1, 2
+    having count(id) > 0
+), rechecked as (
+    insert into rota_rooms (name, key, look_at)
+    select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end
+    from (
+        select name, key, free, 0 as held from freed
+        union all
+        select name, key, 0, 1 from waiting where held
+        union all
+        select held_limit, held_key, -1, -held::integer from locked
+    ) as changes
+    group by 1, 2
+    having sum(held) = 0 or sum(free) > 0
+    on conflict (name, key) do update set look_at = excluded.look_at
+    where excluded.look_at is null or rota_rooms.look_at > excluded.look_at
+    returning case when look_at is not null
+                   then ({wake_idle})::text end
+)
+select * from taken
+
+-- fragment: successors
+{successors_by_hop}
+
+-- fragment: successors_by_hop
+-- The first held jobs of each queue: one more than the partition has capacity for.
+select hop.*, j.*
+from hop
+cross join lateral (
+    select id, task, priority, due
+    from rota_jobs
+    where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+    order by priority desc, due, id
+    limit greatest(0, least(free, :limit)) + 1
+) as j
+
+-- fragment: holds_unseen_jobs
+false
+
+-- fragment: queued_rivals
+-- The first queued jobs of each queue, which a held job must not overtake.
+select j.*
+from unnest(:queues) as q (name)
+cross join lateral (
+    select id, task, priority, due, held_limit, held_key
+    from rota_jobs
+    where queue = q.name and state = 'queued' and worker is null and exists (select 1 from freed)
+    order by priority desc, due, id
+    limit :limit
+) as j
+where not array[q.name, {all_queues}] && {skipped_queues}
+
+-- name: set_start_times
+-- Record reserved start times as the claim times of these jobs: the time by id.
+update rota_jobs set claimed_at = (:jobs ->> (id::text))::bigint where id in :ids
+
+-- fragment: size_entries
+select entry ->> 0 as name, entry ->> 1 as key, entry ->> 2 as size from jsonb_array_elements(:entries) as entry

@@ -1,0 +1,205 @@
+-- Postgres's queries for limits and their partitions.
+
+-- name: any_partition_due
+-- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+select 1 from rota_rooms as r where {partition_is_due} limit 1
+
+-- name: due_partitions
+-- The partitions that `any_partition_due` finds, locked. Those that are already locked are skipped.
+select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit for update skip locked
+
+-- name: candidates
+-- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
+-- read as the rows are locked: a second read would see the snapshot from the start of the query.
+with listed as (
+    select first.*
+    from unnest(:queues) as q (name)
+    cross join lateral (
+        select {candidate_columns}, held_limit, held_key
+        from rota_jobs
+        where queue = q.name and state = 'queued' and worker is null
+        order by priority desc, due, id
+        limit :limit
+        for update skip locked
+    ) as first
+    where not array[q.name, {all_queues}] && {skipped_queues}
+    order by first.priority desc, first.due, first.id
+    limit :limit
+)
+{candidates_within_max_bytes}
+
+-- name: lock_partitions
+-- Lock these partitions in sorted order, creating missing ones: [name, key, …]. A conflicting row is locked although it is not
+-- updated. Unless a lock timeout is set, one applies that is longer than the idle timeout. Otherwise workers that wait for a
+-- frozen worker could use up a pooler's connections, leaving none to terminate it.
+insert into rota_rooms (name, key)
+select part ->> 0, part ->> 1
+from jsonb_array_elements(:partitions) as part
+where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+order by 1, 2
+on conflict (name, key) do update set name = excluded.name where false
+
+-- name: partition_usage
+-- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
+-- are counted, and the ids of permit rows without a running job are returned.
+select o.part ->> 0, o.part ->> 1, r.started_at, r.closed_until, r.opens_at, r.look_at, p.taken + t.taken, c.running + t.taken,
+       c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
+from jsonb_array_elements(:partitions) as o (part)
+cross join lateral (
+    select name, key, started_at, closed_until, opens_at, look_at, used, wanted
+    from rota_rooms
+    where name = o.part ->> 0 and key = o.part ->> 1
+    offset 0
+) as r
+cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
+cross join lateral (
+    select coalesce(sum(taken), 0) as taken from rota_tallies where name = o.part ->> 0 and key = o.part ->> 1
+) as t
+cross join lateral (
+    select sum(recorded.running)::bigint as running,
+           json_agg(recorded.id) filter (where recorded.running = 0 and not newest)::text as stale_ids,
+           bool_or(recorded.adopted and recorded.running > 0) as adopted
+    from (
+        select id, adopted, newest,
+               (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
+        from {permit_rows}
+        where p.taken + t.taken > (o.part ->> 2)::bigint
+        offset 0
+    ) as recorded
+) as c
+
+-- name: delete_permits
+-- Delete permit rows whose jobs have all ended.
+delete from rota_places where id = any(array(select value::bigint from jsonb_array_elements_text(:permit_ids)))
+
+-- name: partitions_of_jobs
+-- The partitions in which these jobs may have permits, stored or counted by a worker. This scans all permit rows, but they are
+-- few and it runs rarely.
+select name, key
+from rota_places
+where jobs ?| :ids::text[]
+union
+select name, key
+from rota_tallies
+where taken > 0
+
+-- name: insert_permits
+-- Store the permits that jobs take: [name, key, count, claim by id]. An earlier query must have locked their partitions.
+insert into rota_places (name, key, taken, jobs, adopted, number, oldest)
+select r.name, r.key, r.taken, r.jobs, :adopted, n.next, coalesce(
+    (select number from rota_places where {is_permit_of_r} and number >= n.oldest order by number limit 1), n.next
+)
+from (
+    select permit ->> 0 as name, permit ->> 1 as key, (permit ->> 2)::integer as taken, permit -> 3 as jobs
+    from jsonb_array_elements(:permits) as permit
+) as r
+cross join lateral (select {next_number} as next, min(oldest) as oldest from ({newest_permit_row}) as latest) as n
+
+-- name: hold
+-- Mark these queued jobs as held by a partition: [name, key] by id.
+update rota_jobs
+set state = 'held', held_limit = (:held -> (id::text)) ->> 0, held_key = (:held -> (id::text)) ->> 1
+where id in :ids
+
+-- name: update_partitions
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
+-- recheck. Without a start, the last one stays, with its `used`.
+insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
+select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
+       case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint
+from jsonb_array_elements(:partitions) as part
+on conflict (name, key) do update
+set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
+    keep_until = coalesce(excluded.keep_until, rota_rooms.keep_until),
+    opens_at = excluded.opens_at,
+    look_at = excluded.look_at,
+    used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
+    wanted = excluded.wanted
+
+-- name: release_held
+-- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
+-- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
+-- A job that `lock_holder` has locked is requeued too, to be claimed after that commit, but does not count towards `many`.
+{held_queues}
+update rota_jobs
+set state = 'queued'
+where id = any(array({released}))
+returning queue, task
+
+-- name: recheck_partitions
+-- Mark those of these partitions that hold jobs for a recheck, and wake idle workers: [name, key]. Conflicting rows are locked
+-- in sorted order and then tested as the last claim left them, whatever this query's snapshot has. The lock timeout is as in
+-- `lock_partitions`.
+with opened as (
+    insert into rota_rooms (name, key)
+    select part ->> 0, part ->> 1
+    from jsonb_array_elements(:partitions) as part
+    where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+    order by 1, 2
+    on conflict (name, key) do update set look_at = :now where rota_rooms.look_at > :now
+    returning look_at
+)
+select pg_notify(:channel, '')
+where exists (select 1 from opened where look_at is not null) and {any_idle}
+
+-- name: start_cooldown
+-- Block starts in these partitions for a duration: [name, key, duration].
+insert into rota_rooms (name, key, closed_until)
+select cooldown ->> 0, cooldown ->> 1, :now + max((cooldown ->> 2)::bigint)
+from jsonb_array_elements(:cooldowns) as cooldown
+group by 1, 2
+order by 1, 2
+on conflict (name, key) do update set closed_until = greatest(rota_rooms.closed_until, excluded.closed_until)
+
+-- name: charge
+-- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
+-- names a job applies only if that claim is current.
+insert into rota_rooms as r (name, key, used, keep_until)
+select entry ->> 0, entry ->> 1, sum((entry ->> 2)::bigint), max((entry ->> 3)::bigint)
+from jsonb_array_elements(:entries) as entry
+where entry ->> 4 is null
+   or (select true from rota_jobs where id = (entry ->> 4)::uuid and worker = :worker and claim = (entry ->> 5)::integer)
+group by 1, 2
+on conflict (name, key) do update
+set used = greatest(0, coalesce(r.used, 1) + excluded.used), keep_until = r.keep_until + excluded.keep_until,
+    look_at = case when r.look_at > :now then :now else r.look_at end
+where r.started_at is not null
+
+-- name: recheck_all_partitions
+-- Mark all partitions that hold jobs for a recheck.
+with holding as materialized (
+    select name, key from rota_rooms where look_at > :now order by name, key for update
+)
+update rota_rooms as r set look_at = :now from holding where r.name = holding.name and r.key = holding.key
+
+-- name: partition_stats
+-- Each partition that has running or held jobs, a last start or a cooldown.
+select * from (
+    select name, key,
+           (select count(({permit_job}))
+            from rota_places as p
+            cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+            where p.name = r.name and p.key = r.key)
+         + (select coalesce(sum(taken), 0) from rota_tallies as t where t.name = r.name and t.key = r.key) as running,
+           (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
+           started_at, closed_until, used, wanted
+    from rota_rooms as r
+) as known
+where running > 0 or held > 0 or started_at is not null or closed_until is not null
+order by name, key
+
+-- name: idle_partitions
+-- Partitions that are no longer in use.
+select 1 from rota_rooms as r where {partition_is_idle} limit :limit
+
+-- name: prune_partitions
+-- Delete up to `limit` partitions that are no longer in use, and their permit rows.
+with gone as (
+    delete from rota_rooms
+    where ctid = any(array(select ctid from rota_rooms as r where {partition_is_idle} limit :limit for update skip locked))
+    returning name, key
+)
+delete from rota_places
+where id = any(array(select p.id from gone cross join lateral (
+    select id from rota_places where name = gone.name and key = gone.key offset 0
+) as p))

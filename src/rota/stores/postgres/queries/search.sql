@@ -1,0 +1,51 @@
+-- Postgres's queries for inspecting the store.
+
+-- name: unfinished_counts
+-- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
+-- It reads through the primary key, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
+-- its jobs until the next vacuum.
+select queue, task, {job_state}, count(*), min(due),
+       count(*) filter (where state = 'scheduled' and worker is null and due <= (select :now))
+from (select queue, task, state, worker, due from rota_jobs order by id offset 0) as live
+group by 1, 2, 3
+
+-- name: permit_holders
+-- The running jobs that hold a permit of a partition. Workers of earlier releases may only count their permits. The holders
+-- are then that worker's jobs of the tasks under this limit that have no permit row for it.
+with recorded as materialized (
+    select p.key, permit.job::uuid as id, permit.claim::integer as claim
+    from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+    where p.name = :name
+), counted as materialized (
+    select w.id as worker, declared ->> 0 as task
+    from rota_workers as w cross join lateral jsonb_array_elements(w.limits::jsonb) as declared
+    where declared ->> 1 = :name
+      and (select sum(taken) from rota_tallies where name = :name and key = :key and starts_with(worker, w.id || '/')) > 0
+)
+select j.id from recorded as r join rota_jobs as j on j.id = r.id and j.claim = r.claim where r.key = :key and j.worker is not null
+union
+select j.id
+from rota_jobs as j join counted as c on j.worker = c.worker and j.task = c.task
+where exists (select 1 from counted) and not exists (select 1 from recorded as r where r.id = j.id and r.claim = j.claim)
+order by 1
+limit :limit
+
+-- name: throughput
+-- How many jobs recently finished or were enqueued, by queue, worker and final state. Ids begin with their creation time in
+-- milliseconds.
+select queue, worker, state, count(*)
+from rota_history
+where state = any(array['succeeded', 'failed', 'cancelled']) and finished_at > :now - :span
+group by 1, 2, 3
+union all
+select queue, null, null, count(*)
+from (
+    select queue from rota_jobs where {is_recent}
+    union all
+    select queue from rota_history where {is_recent}
+) as new
+group by 1
+
+-- name: begin_recount
+-- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
+select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))

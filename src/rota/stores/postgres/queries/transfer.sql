@@ -1,0 +1,82 @@
+-- Postgres's queries for transfers.
+
+-- name: server_identity
+-- The server's start time and the ids of the database and the jobs table, then a description for messages.
+select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint,
+       (select oid::bigint from pg_database where datname = current_database()),
+       (select c.oid::bigint
+        from pg_class as c join pg_namespace as n on n.oid = c.relnamespace
+        where n.nspname = :schema and c.relname = :jobs_table),
+       current_database(),
+       case when inet_server_addr() is null then 'a socket of port ' || current_setting('port')
+            else host(inet_server_addr()) || ':' || inet_server_port() end,
+       to_char(pg_postmaster_start_time() at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS UTC')
+
+-- name: dump_ids
+-- The next job ids, with each job's approximate size in bytes.
+select id, weight from (
+    select * from (select id, {job_size} as weight from rota_jobs where id > :after::uuid order by id limit :limit) as live
+    union all
+    select * from (
+        select id, {job_size} + coalesce(octet_length(result), 0) from rota_history where id > :after::uuid order by id limit :limit
+    ) as finished
+) as either
+order by id
+limit :limit
+
+-- name: dump_permits
+-- The permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`. Workers' own permit counts are not
+-- exported: a transfer orphans their jobs, which ends those permits.
+select permit.job, name, key
+from rota_places
+cross join lateral jsonb_each_text(jobs) as permit (job, claim)
+where jobs ?| :ids::text[] and permit.job::uuid in :ids
+  and exists ({permit_job})
+
+-- name: load_attempts
+-- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace, cause].
+insert into rota_attempts (job, {attempt_columns})
+select (entry ->> 0)::uuid, (entry ->> 1)::integer, (entry ->> 2)::integer, entry ->> 3, (entry ->> 4)::bigint, entry ->> 5,
+       (entry ->> 6)::bigint, entry ->> 7, entry ->> 8, entry ->> 9, entry ->> 10
+from jsonb_array_elements(:jobs) as entry
+
+-- name: load_partitions
+-- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
+with loaded as (
+    insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
+    select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
+           (part ->> 5)::double precision
+    from jsonb_array_elements(:partitions) as part
+    order by 1, 2
+    on conflict (name, key) do update
+    set used = case when excluded.started_at > coalesce(rota_rooms.started_at, -1) then excluded.used else rota_rooms.used end,
+        started_at = greatest(rota_rooms.started_at, excluded.started_at),
+        keep_until = greatest(rota_rooms.keep_until, excluded.keep_until),
+        closed_until = greatest(rota_rooms.closed_until, excluded.closed_until)
+    where excluded.started_at > coalesce(rota_rooms.started_at, -1)
+       or excluded.keep_until > coalesce(rota_rooms.keep_until, -1)
+       or excluded.closed_until > coalesce(rota_rooms.closed_until, -1)
+    returning 1
+)
+select count(*) from loaded
+
+-- name: recheck_loaded_partitions
+-- Mark these partitions, which hold imported jobs, for a recheck: [name, key].
+insert into rota_rooms (name, key, look_at)
+select part ->> 0, part ->> 1, :now from jsonb_array_elements(:partitions) as part order by 1, 2
+on conflict (name, key) do update set look_at = excluded.look_at
+
+-- name: transfer_lock
+-- The transfer lock, which is stored as a comment on the trigger function.
+select obj_description(p.oid, 'pg_proc')
+from pg_proc as p
+join pg_namespace as n on n.oid = p.pronamespace
+where n.nspname = :schema and p.proname = 'rota_sealed'
+
+-- name: bypass_transfer_lock
+-- Let this transaction write despite the transfer lock.
+select set_config('rota.lifted', 'on', true)
+
+-- name: lock_jobs
+-- Keep the transfer lock from being released or changed until the transaction ends.
+lock table rota_jobs in row exclusive mode

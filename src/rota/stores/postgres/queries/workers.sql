@@ -1,0 +1,70 @@
+-- Postgres's queries for workers and their leases.
+
+-- name: record_starts
+-- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
+-- at most once stays. Returns the claim under which each job started.
+update rota_jobs
+set started = case when at_most_once then started else claim end,
+    at_most_once = at_most_once or ((:entries -> (id::text)) ->> 1)::boolean
+where id in :ids and worker = :worker and claim = ((:entries -> (id::text)) ->> 0)::integer
+returning id, claim, started
+
+-- name: expired_workers
+-- The workers whose lease has expired, locked so that they can neither claim nor renew it during the rescue.
+select id, name, records_starts from rota_workers where lease_until <= :now order by id for update skip locked
+
+-- name: reset_role
+-- Act as the login user for the rest of this transaction: an assumed role may not terminate that user's connections.
+select set_config('role', 'none', true)
+
+-- name: terminate_stalled
+-- Terminate this user's connections that run a query with this marker, hold row locks, and have waited for their client for
+-- longer than `timeout`.
+select pid, pg_terminate_backend(pid)
+from pg_stat_activity
+where datname = current_database() and usename = session_user and starts_with(query, :mark)
+  and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - :timeout::interval
+
+-- name: delete_workers
+-- Delete those of these workers that have no jobs left, and return their ids. The permit counts of all are deleted. The few
+-- jobs that remain, which an open transaction is finishing, get a permit in every partition in which they may have been
+-- counted.
+with gone as (
+    delete from rota_workers
+    where id in :workers and id not in (select worker from rota_jobs where worker in :workers)
+    returning id
+), uncounted as (
+    delete from rota_tallies
+    using unnest(:workers) as w (id)
+    where starts_with(worker, w.id || '/')
+    returning name, key, w.id as worker, taken
+), recorded as (
+    insert into rota_places (name, key, taken, jobs)
+    select u.name, u.key, count(*), jsonb_object_agg(j.id, j.claim)
+    from uncounted as u
+    join rota_jobs as j on j.worker = u.worker
+    where u.taken > 0
+      and not exists (select 1 from rota_places as p where p.name = u.name and p.key = u.key and p.jobs ? j.id::text)
+    group by u.name, u.key
+)
+select id from gone
+
+-- name: lock_worker
+-- Keep a worker from claiming until the transaction ends.
+select 1 from rota_workers where id = :worker for update
+
+-- name: claimed_by
+-- Up to `limit` jobs of these workers, except those that a task's own transaction is finishing. This scans all unfinished jobs:
+-- an index on the worker would slow every claim, and workers rarely die.
+select {rescue_columns} from rota_jobs where worker in :workers order by id
+limit :limit
+for update skip locked
+
+-- name: untracked_claims
+-- A worker's jobs other than these. No task function is running them, so they are never locked for long.
+select {rescue_columns} from rota_jobs where worker = :worker and not (id in :ids) order by id
+for update
+
+-- name: worker_exists
+-- Whether a worker is registered. Its row is locked, so that this transaction and a rescue cannot overlap.
+select 1 from rota_workers where id = :worker for key share

@@ -1,0 +1,1 @@
+"""The history and other series in Redis."""

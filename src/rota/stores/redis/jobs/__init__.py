@@ -1,0 +1,1 @@
+"""Inserting, claiming, finishing and changing jobs in Redis."""

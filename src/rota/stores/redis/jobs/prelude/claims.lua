@@ -1,0 +1,87 @@
+-- Claiming a queued job for a worker.
+
+-- Return those of these queues that are not paused.
+local function unpaused(queues)
+  local pauses, paused, rest = call('HGETALL', PAUSES), {}, {}
+  if #pauses == 0 then return queues end
+  for at = 1, #pauses, 2 do
+    local ends_at = cmsgpack.unpack(pauses[at + 1])[2]
+    paused[pauses[at]] = not ends_at or ends_at > now
+  end
+  if paused['\31all queues'] then return rest end -- `rota.rules.queues.pauses.ALL_QUEUES`
+  for _, queue in ipairs(queues) do
+    if not paused[queue] then rest[#rest + 1] = queue end
+  end
+  return rest
+end
+
+-- Offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the worker withdraws
+-- it or a queue is paused, and for a few seconds at most. It leaves out the `limited` tasks, except as `PlainOnly.deliverable`
+-- allows. Producers of earlier releases read only the first values: the first list of queues, or all but `deliverable`.
+local function make_offer(worker, queues, skip_paused, limited, deliverable)
+  if skip_paused then queues = unpaused(queues) end
+  if call('HEXISTS', WORKERS, worker) == 0 then return end
+  call('HSET', OFFERS, worker, limited and pack({}, now, queues, limited, deliverable) or pack(queues, now))
+end
+
+-- Return the data shared by all jobs that a worker claims with these permits, or with none.
+local function claim_template(worker, permits)
+  if not permits or #permits == 0 then return {tail = pack(worker, now)} end
+  local tail = pack(worker, now) .. NIL:rep(3) .. pack(permits) .. PERMITS_MARK
+  local length = #tail + 2
+  return {tail = tail .. string.char(math.floor(length / 256), length % 256), permits = permits, total = 0}
+end
+
+local function has_permit(permits, partition)
+  for _, permit in ipairs(permits or {}) do
+    if permit[1] == partition[1] and permit[2] == partition[2] then return true end
+  end
+end
+
+-- Claim a plain job that has been removed from its waitlist and had `claims` earlier claims. Returns the job's reply, which
+-- contains the job as it was before the claim.
+local function claim_plain(running, id, packed, claims, template)
+  local updated = packed .. string.char(claims + 1) .. template.tail
+  job_cache[id], unsaved[id] = updated, updated
+  add_running(running, id, updated)
+  return REPLY_HEAD .. id .. NIL .. packed
+end
+
+-- Claim a job that is in no index and no counter, and return its reply. A reserved `start` is recorded as the time of the claim.
+local function claim_unindexed(worker, id, job, template, start)
+  job[PARTITION] = nil
+  if (job[FAIR] or job[BATCH]) and not (start or template.permits) and runs_plain(job) then
+    job[PLAIN] = true
+    local packed = pack_job(job)
+    if plain_header(packed) then
+      count_many(job[QUEUE], job[TASK], 'running', 1)
+      return claim_plain(running_key(worker), id, packed, job[CLAIM], template)
+    end
+  end
+  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM] = 'running', worker, start or now, job[CLAIM] + 1
+  job[PERMITS] = template.permits
+  if job[KEY_WAITING] then drop_key(id, job) end
+  index_job(id, job)
+  return job_reply(id, job, save(id, job))
+end
+
+-- Claim a job that is not plain and has been removed from its waitlist.
+local function claim_job(worker, id, job, template, start)
+  count(job, -1)
+  Turns.leave(id, job)
+  if job[BATCH] then remove(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) end
+  if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
+    Partitions.request_recheck(Partitions.name(job[PARTITION]))
+  end
+  if job[EXPIRES] then remove(EXPIRING, id) end
+  return claim_unindexed(worker, id, job, template, start)
+end
+
+-- Update the counters for plain jobs that changed state.
+local function count_plain(moved, from, to)
+  for head, total in pairs(moved) do
+    local task, queue = cmsgpack.unpack(head)
+    count_many(queue, task, from, -total)
+    count_many(queue, task, to, total)
+  end
+end

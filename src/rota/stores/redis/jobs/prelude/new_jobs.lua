@@ -1,0 +1,77 @@
+-- Adding new jobs, and debouncing them.
+
+local EXPIRY_VERSION = 2
+
+-- Fields of a new job as `records.encode_job` returns it.
+local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER, NEW_KEY_FOR = 1, 2, 4, 9, 11, 17, 20
+
+-- Return the id of the job that holds a new job's lasting key, which may be the new job's own.
+local function lasting_holder(new)
+  return new[NEW_KEY_FOR] and new[NEW_KEY] and Lasting.holder(new[NEW_TASK], new[NEW_KEY], new[NEW_ID])
+end
+
+local function new_job_collides(new)
+  return collides(new[NEW_ID], new[NEW_TASK], new[NEW_ARGS], new[NEW_KEY], new[NEW_CONTEXT])
+end
+
+-- Overwrite the waiting job `id` with a new one and return its id. A job that is running or may have steps gives up its key
+-- instead, and the result is nil. The due time is that of `rota.rules.keys.debounce`, and `replaced` has the fields to copy.
+local function replace_holder(id, new, replaced, args, context, expires, max_delay)
+  local job = load(id)
+  job[KEY_WAITING] = true
+  if job[STATE] == 'running' or (job[CLAIM] > 0 and (job[LINKED] or job[SEQUENCE])) then
+    drop_key(id, job)
+    save(id, job)
+    return nil
+  end
+  local waiting = Links.is_waiting(job)
+  if job[BATCH] then Batches.note_item(id, job) end -- it may have led a batch that is still full
+  unindex_job(id, job)
+  job[MAX_DUE] = max_delay and job[CREATED] + max_delay
+  local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
+  job[DUE], job[EXACT] = due > now and due or math.min(due, job[DUE]), new[EXACT]
+  job[STATE] = due > now and 'scheduled' or 'queued'
+  if waiting then Links.make_waiting(job) end
+  job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
+  for _, field in ipairs(replaced) do job[field] = new[field] end
+  job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
+  job[LOSSES], job[SPARED], job[TASK_VERSION] = nil, nil, nil
+  set_text(id, job, ARGS, args)
+  set_text(id, job, CONTEXT, context)
+  set_text(id, job, REASON, nil)
+  if job[BATCH] then Batches.note_item(id, job) end
+  index_job(id, job)
+  save(id, job)
+  return id
+end
+
+-- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
+local function add_one(new)
+  local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
+  local expires, expires_at, replace, max_delay, after, sequence, copied, key_for = unpack(new, 13, 20)
+  if load(id) then return nil end
+  local holder = lasting_holder(new)
+  if holder then return holder ~= id and holder or nil end
+  if expires or expires_at then require_version(EXPIRY_VERSION) end
+  local job = {}
+  for field, value in pairs(copied) do job[field] = value end
+  if job[FAIR] then require_version(FAIR_SHARE_VERSION) end
+  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
+  job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
+  job[EXPIRES] = expires_at or expires and job[DUE] + expires
+  job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
+  local taken = key_holder(job)
+  if taken and replace then taken = replace_holder(taken, job, replace, args, context, not expires_at and expires, max_delay) end
+  if taken then return taken end
+  set_text(id, job, ARGS, args)
+  set_text(id, job, CONTEXT, context)
+  job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
+  if after or sequence then Dependencies.link_new_job(id, job, after, sequence) end
+  acquire_key(id, job)
+  if key and key_for then Lasting.put(task, key, id, now, key_for < NEVER and now + key_for or nil) end
+  if key then add(KEY_INDEX, 0, key_member(key, id)) end
+  add(ALL, 0, id)
+  if job[BATCH] then Batches.note_item(id, job) end
+  index_job(id, job)
+  save(id, job)
+end

@@ -1,0 +1,33 @@
+-- flags: none
+-- Apply `rota.rules.limits.admission.adjust` to rate partitions: [now, changes, sizes, overrides, paid_at].
+--
+-- A change is [name, key, units]. `sizes` and `overrides` are as in `candidates`. Returns the current overrides, with no
+-- changes, if they differ. Otherwise returns nil and the units granted for each change.
+
+local changes, sizes, overrides, paid_at = unpack(input, 2, 5)
+
+local present = Limits.changed_overrides(overrides)
+if present then return done(record(present, {})) end
+
+local granted = {}
+for number, change in ipairs(changes) do
+  local partition, units = Partitions.name(change), change[3]
+  local status = Partitions.read(partition)
+  local size = Limits.size_of(status, sizes)
+  local last = Limits.last_start(size, status, now) or now
+  local at = units < 0 and last or math.max(now, last)
+  local used = Limits.units_in_use(size, status, at)
+  granted[number] = 0
+  if units < 0 then
+    used = math.max(0, used - math.max(0, -units - Limits.replenished(size, last - paid_at)))
+    Partitions.request_recheck(partition)
+  elseif (status.closed or now) <= now then
+    granted[number] = math.max(0, math.min(units, math.floor(Limits.burst(size) - used - Limits.replenished(size, at - now))))
+  end
+  if units < 0 or granted[number] > 0 then
+    status.size, status.started, status.used = size, at, used + granted[number]
+    Limits.record_start(partition, status)
+    Partitions.set_or_delete(partition, 'wanted', status.wanted)
+  end
+end
+return done(record(nil, granted))

@@ -1,0 +1,227 @@
+-- flags: none
+-- Claim the candidates that may start, and hold those that meet a full partition: [now, worker, ids, kinds, needs, sizes,
+-- overrides, names, slots, immediate, limit, starts, by_key, costs].
+--
+-- The ids are in claim order, as `candidates` returned them; a job that has changed state since is skipped. For each job,
+-- `kinds` has an index into `needs`, or 0 for no limits. An entry of `needs` lists partitions as [name, key]. `names`, `sizes`
+-- and `overrides` are as in `candidates`. `rota.rules.limits.admission` defines and explains the rule.
+--
+-- Returns nil if the worker is not registered, and false, with no changes, if the overrides differ. Otherwise returns the
+-- claimed jobs; the numbers of jobs held, examined and still queued; the partitions [name, key] with capacity whose requeued
+-- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one needs a recheck now; the
+-- reserved start time of each claimed job, or false; the time; and the `Limits.key_sizes` of such a claim.
+
+local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts, by_key, costs = unpack(input, 2, 14)
+
+if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
+if Limits.changed_overrides(overrides) then return done(pack(false)) end
+
+fetch(ids)
+
+-- Held jobs are requeued only LEAD ahead. With turns or costs, other jobs must not reserve their start times before that.
+local yields = by_key or next(costs) ~= nil
+for _, id in ipairs(yields and starts > 0 and ids or {}) do yields = yields and not (load(id) or {})[PARTITION] end
+
+local partitions = {} -- cache of the partitions read so far
+
+local function get_partition(permit)
+  local name = Partitions.name(permit)
+  local status = partitions[name]
+  if not status then
+    status = Partitions.read(name)
+    status.partition, status.permit, status.size, status.admitted = name, permit, Limits.size_of(status, sizes), 0
+    local capacity = status.size and status.size[1]
+    if capacity then
+      status.left = Limits.available_at(status.size, status, status.running) == now and capacity - status.running or 0
+      status.prefetch_left = Limits.prefetch_capacity(capacity) - status.running
+    elseif status.size then
+      status.horizon = starts == 0 and now or now + (yields and status.held > 0 and LEAD or HORIZON)
+    end
+    partitions[name] = status
+  end
+  return status
+end
+
+-- Return the partitions that jobs of one kind need, and their claim template.
+local function kind_of(needed)
+  local kind, permits = {partitions = {}, rates = {}}, {}
+  for _, permit in ipairs(needed) do
+    local status = get_partition(permit)
+    kind.partitions[#kind.partitions + 1] = status
+    if status.horizon then kind.rates[#kind.rates + 1] = status end
+    if sizes[permit[1]][1] then permits[#permits + 1] = permit end
+  end
+  kind.template = claim_template(worker, permits)
+  return kind
+end
+
+local none = {partitions = {}, rates = {}, template = claim_template(worker)}
+local kind_cache = {}
+local function kind(number)
+  if number == 0 then return none end
+  kind_cache[number] = kind_cache[number] or kind_of(needs[number])
+  return kind_cache[number]
+end
+
+local candidates = {}
+for number, id in ipairs(ids) do
+  local job = load(id)
+  if job and job[STATE] == 'queued' then
+    candidates[#candidates + 1] = {
+      id = id, job = job, kind = kind(kinds[number]), needs = needs[kinds[number]], costs = costs[number],
+    }
+  end
+end
+
+-- Return the first full partition, or else nil and whether some partition has no permit to spare for prefetching.
+local function first_full(needed)
+  local no_prefetch = false
+  for _, status in ipairs(needed) do
+    if status.left <= 0 then return status end
+    no_prefetch = no_prefetch or status.prefetch_left <= 0
+  end
+  return nil, no_prefetch
+end
+
+-- Return whether the expected job would take saved-up units that the horizon does not replenish.
+local function is_costly(rates)
+  for _, status in ipairs(rates) do
+    local size = status.size
+    if (size[BURST] > 1 or size[HAS_COSTS]) and Limits.span(size, status.cost) > HORIZON then return true end
+  end
+end
+
+local admitted, held, scanned_count = {}, {}, 0
+for _, candidate in ipairs(candidates) do
+  local rates = candidate.kind.rates
+  if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
+  Limits.expect_job(rates, candidate.costs)
+  if #admitted >= slots and is_costly(rates) then break end
+  for _, status in ipairs(rates) do -- without a reservation a job must start now, unprefetched
+    status.left = not status.blocked and status.next_start <= status.horizon and 1 or 0
+    status.prefetch_left = starts > 0 and status.left or 0
+  end
+  local full, no_prefetch = first_full(candidate.kind.partitions)
+  if not full and #rates > 0 and starts > 0 then candidate.start, full = Limits.common_start(rates) end
+  if full then
+    if full.size[HAS_COSTS] and not full.blocked then full.blocked, full.wanted = true, math.max(full.cost, full.wanted or 0) end
+    candidate.by = full
+    held[#held + 1] = candidate
+  elseif no_prefetch and #admitted >= immediate then
+    break
+  else
+    admitted[#admitted + 1] = candidate
+    for _, status in ipairs(candidate.kind.partitions) do
+      status.admitted, status.left, status.prefetch_left = status.admitted + 1, status.left - 1, status.prefetch_left - 1
+    end
+    Limits.take_start(rates, candidate.start or now)
+  end
+  scanned_count = scanned_count + 1
+end
+if #admitted == slots then -- prefetch jobs without limits, up to the first job that has some
+  while scanned_count < #candidates and #admitted < limit and #candidates[scanned_count + 1].kind.partitions == 0 do
+    scanned_count = scanned_count + 1
+    admitted[#admitted + 1] = candidates[scanned_count]
+  end
+end
+
+local diverted, recheck_now = {}, false
+
+-- A partition requeued a job that was not admitted to it. Recheck the partition: other jobs may be held behind that one.
+local function divert(held_by)
+  local status = get_partition(held_by)
+  if status.held > 0 then diverted[status.partition] = held_by end
+end
+
+local function claim()
+  local claimed, moved = {}, {}
+  for number, candidate in ipairs(admitted) do
+    local id, job = candidate.id, candidate.job
+    if job[PARTITION] and not has_permit(candidate.needs, job[PARTITION]) then divert(job[PARTITION]) end
+    job[PARTITION] = nil
+    waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
+    local template, packed = candidate.kind.template, job_cache[id]
+    local head, claims = plain_header(packed)
+    if head and not candidate.start then
+      claimed[number] = claim_plain(running_key(worker), id, packed, claims, template)
+      moved[head] = (moved[head] or 0) + 1
+      if template.permits then template.total = template.total + 1 end
+    else
+      claimed[number] = claim_job(worker, id, job, template, candidate.start)
+    end
+  end
+  count_plain(moved, 'queued', 'running')
+  for _, each in pairs(kind_cache) do
+    if each.template.permits then Partitions.acquire(each.template.permits, each.template.total) end
+  end
+  return claimed
+end
+
+local function hold()
+  for _, candidate in ipairs(held) do
+    local id, job, by = candidate.id, candidate.job, candidate.by
+    if job[PARTITION] and Partitions.name(job[PARTITION]) ~= by.partition then divert(job[PARTITION]) end
+    job[PARTITION] = nil
+    unindex_job(id, job)
+    job[STATE], job[PARTITION] = 'held', by.permit
+    index_job(id, job)
+    save(id, job)
+    by.holding = true
+  end
+end
+
+-- Update the partitions' start and recheck times. The running and held counts must be flushed first.
+local function update_partitions()
+  for name, status in pairs(partitions) do
+    if status.taken then Limits.record_start(name, status) end
+    if status.blocked then Partitions.set_or_delete(name, 'wanted', status.wanted) end
+    local available, recheck_at = Limits.available_at(status.size, status, status.running + status.admitted), status.recheck_at
+    local lead = starts > 0 and LEAD or 0
+    if status.horizon and available - lead > now then
+      available = available - lead
+    elseif status.taken and not status.holding then -- more start times are free
+      available, recheck_at, recheck_now = now, recheck_at and now, recheck_now or recheck_at ~= nil
+    end
+    if diverted[name] and available == now then
+      recheck_at, recheck_now = now, true
+    elseif status.holding then
+      recheck_at = math.min(recheck_at or now + RECHECK_INTERVAL, available or now + RECHECK_INTERVAL, now + RECHECK_INTERVAL)
+    elseif recheck_at and available and available ~= now then
+      recheck_at = math.min(recheck_at, available)
+    end
+    if status.holding or status.admitted > 0 or recheck_at ~= status.recheck_at then
+      Limits.schedule_recheck(name, recheck_at, available)
+    end
+  end
+end
+
+-- Record the keys that have had their turn. A requeued job has had it in its partition too, unless that holds it again.
+local function record_turns()
+  local last = {}
+  for number = 1, scanned_count do
+    local job, by = candidates[number].job, candidates[number].by
+    local band, released_by = Turns.band(job), job[PARTITION] and Partitions.name(job[PARTITION])
+    if not by then last[band] = job[FAIR] or '' end
+    if released_by and not (by and by.partition == released_by) then
+      last['held' .. band:sub(#'queued' + 1) .. '\0' .. released_by] = job[FAIR] or ''
+    end
+  end
+  for band, fair in pairs(last) do
+    if call('EXISTS', Turns.key(band)) == 1 then call('SET', last_turn_key(band), fair) end
+  end
+end
+
+if by_key then record_turns() end
+local claimed = claim()
+hold()
+flush()
+Partitions.flush()
+update_partitions()
+local diverted_list = {}
+for _, held_by in pairs(diverted) do diverted_list[#diverted_list + 1] = held_by end
+should_notify = scanned_count < #candidates or #diverted_list > 0 -- another worker may claim the remaining or requeued jobs
+local times = {}
+for number, candidate in ipairs(admitted) do times[number] = candidate.start or false end
+return done(array(9) .. list(claimed)
+  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or Limits.until_available(names), times, now)
+  .. pack(starts > 0 and Limits.key_sizes(partitions) or {}))

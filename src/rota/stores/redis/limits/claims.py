@@ -1,0 +1,350 @@
+"""Claims jobs under rate and concurrency limits in Redis.
+
+A claim takes a few steps of two scripts each. `candidates.lua` requeues held jobs that may be able to start and returns the
+first queued jobs, whose partitions are computed here. `admit.lua` applies `rota.rules.limits.admission` and claims atomically,
+skipping jobs that have changed state since. Running counts are exact, because every script that ends an attempt releases its
+permits.
+
+A requeued job stays marked with the partition that held it. If the job is then not admitted to that partition, the partition is
+rechecked, since other jobs may be held behind it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import NamedTuple
+
+from msgspec import Struct, msgpack
+from msgspec.structs import astuple
+
+from rota._utils.clock import Micros
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
+from rota.model.limits import KeySize
+from rota.rules.limits.admission import RETRY_HORIZON, Costs, intervals, key_intervals
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Concurrency, Size, read_size
+from rota.rules.limits.turns import by_weight
+from rota.stores.base import Limits
+from rota.stores.base.limits import has_costs
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client
+from rota.stores.redis.limits.store import pairs_to_dict
+from rota.stores.redis.records import JobReply
+from rota.stores.shared.chunks import CANDIDATE_BATCH, MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR, first_batch
+from rota.stores.shared.rotation import advance, in_start_order
+
+
+class Found(Struct, array_like=True, frozen=True, gc=False):
+    """A queued job that a claim may take."""
+
+    id: str
+    task: str
+    args: str
+    queue: str
+    priority: int
+
+
+class Candidates(Struct, array_like=True, frozen=True):
+    """The reply of `candidates.lua`."""
+
+    rechecks: int
+    """The number of recheck passes made."""
+    other_queues: bool
+    """Whether jobs were requeued in queues other than the requested ones."""
+    next_in: Micros | None
+    """0 if partitions are still due for a recheck; else, if there are no candidates, the time until one has capacity."""
+    due: bool
+    """Whether those partitions must be rechecked before candidates are returned."""
+    jobs: list[Found]
+    """The jobs in claim order. With weights, that holds only within a queue."""
+
+
+class Admission(Struct, array_like=True, frozen=True):
+    """The reply of `admit.lua`."""
+
+    claimed: list[JobReply]
+    held: int
+    examined: int
+    """The number of candidates admitted or held. The next candidate, if any, may not be prefetched."""
+    still_queued: int
+    """The number of candidates that were still queued."""
+    diverted: list[tuple[str, str]]
+    """[name, key] of partitions with capacity whose requeued jobs were not admitted to them."""
+    next_in: Micros | None
+    """The time until a partition has capacity; 0 if one needs a recheck now."""
+    starts: list[Micros | bool]
+    """The reserved start time of each claimed job, or `False`."""
+    now: Micros
+    key_sizes: list[KeySize]
+
+
+class LimitSnapshot(NamedTuple):
+    """The limit sizes that one step uses. The scripts verify that the overrides are still current."""
+
+    overrides: Mapping[str, str]
+    """Size overrides as text, by limit name."""
+    sizes: Mapping[str, Size]
+    """The effective size of each limit that the worker knows."""
+
+    encoded: Mapping[str, tuple[int | None, ...]]
+    """The sizes as scripts take them: [concurrency] or [nil, interval, starts, period, burst, has costs]."""
+
+
+class Bounds(NamedTuple):
+    """How many more jobs a claim may take."""
+
+    left: int
+    slots: int
+    """How many of those may be jobs with limits."""
+    at_once: int
+    """How many of the jobs with limits can start immediately."""
+    starts: int
+    """How many jobs it may take if they reserve start times."""
+
+
+_candidates = msgpack.Decoder(tuple[list[str] | None, Candidates | None] | None).decode
+_decided = msgpack.Decoder(Admission | bool | None).decode
+_reserved = msgpack.Decoder(tuple[list[str] | None, list[Micros | bool], Micros, list[KeySize]]).decode
+_adjusted = msgpack.Decoder(tuple[list[str] | None, list[int]]).decode
+
+
+class Admitter:
+    """Claims jobs under limits. Thread-safe."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._overrides: dict[str, str] = {}
+        """The last known size overrides. Scripts report when they have changed."""
+
+    def admit(self, request: ClaimRequest, limits: Limits, now: Micros | None) -> AdmissionResult:
+        """`Store.admit`. An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
+        claims = _ClaimProgress()
+        for _ in range(MAX_STEPS):
+            if not self._step(request, limits, self._snapshot(limits), claims, now) or claims.starts is not None:
+                break  # after a reservation, another step would make those jobs late
+        return claims.result(request)
+
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
+    ) -> Reserved:
+        """`ExtendedStore.reserve_starts`."""
+        needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
+        while True:
+            snapshot = self._snapshot(limits)
+            known = (snapshot.encoded, snapshot.overrides)
+            reply = self._client.run("reserve_starts", needs, *known, RETRY_HORIZON, _by_number(jobs, costs), now=now)
+            present, times, reserved_at, key_sizes = _reserved(reply)
+            if present is None:
+                starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
+                return _reservation(starts, reserved_at, snapshot.sizes, key_sizes)
+            self._overrides = pairs_to_dict(present)
+
+    def adjust_costs(
+        self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None
+    ) -> dict[Partition, int]:
+        """`ExtendedStore.adjust_costs`."""
+        changes = [(partition.limit, partition.key, change) for partition, change in units.items()]
+        while True:
+            snapshot = self._snapshot(limits)
+            reply = self._client.run("adjust_costs", changes, snapshot.encoded, snapshot.overrides, paid_at, now=now)
+            present, granted = _adjusted(reply)
+            if present is None:
+                return dict(zip(units, granted, strict=True))
+            self._overrides = pairs_to_dict(present)
+
+    def _snapshot(self, limits: Limits) -> LimitSnapshot:
+        overrides = self._overrides
+        sizes = limits.sizes({name: read_size(text) for name, text in overrides.items()})
+        return LimitSnapshot(overrides, sizes, {name: _encode_size(size) for name, size in sizes.items()})
+
+    def _step(
+        self, request: ClaimRequest, limits: Limits, snapshot: LimitSnapshot, claims: _ClaimProgress, now: Micros | None
+    ) -> bool:
+        """Claim more jobs and return whether another step is needed."""
+        bounds = claims.bounds(request)
+        batch = claims.batch(bounds, request.held_per_job) if request.queues else 0
+        reply = self._find_candidates(request, snapshot, batch, claims, now)
+        if reply is None:
+            return claims.stop(None)
+        present, found = reply
+        if found is None:
+            self._overrides = pairs_to_dict(present or ())
+            return True
+        claims.rechecks += found.rechecks
+        claims.other_queues |= found.other_queues
+        claims.next_in = found.next_in
+        if found.due and claims.may_recheck:
+            return True
+        if not found.jobs:
+            return claims.stop(found.next_in)
+        jobs, rotation, before = found.jobs, request.rotation, len(claims.jobs)
+        if rotation is not None and rotation.weights:
+            jobs = list(islice(by_weight(jobs, rotation.weights, rotation.queue_turn), batch))
+            jobs = jobs[: request.count_fitting(job.args for job in jobs)]
+        needs, costs = _needs(limits, snapshot.sizes, jobs)
+        decided = self._decide(request, snapshot, needs, costs, bounds, now)
+        if isinstance(decided, bool):
+            return True  # an override changed in the meantime
+        if decided is None:
+            return claims.stop(None)
+        claims.add(decided, needs, snapshot.sizes, bounds)
+        advance(rotation, claims.jobs[before:])
+        if found.next_in == 0:  # partitions are still due for a recheck
+            claims.next_in = 0
+        admitted = len(decided.claimed)
+        full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
+        all_seen = len(found.jobs) < batch and not request.may_be_cut(job.args for job in found.jobs)
+        if (full or decided.examined < decided.still_queued or all_seen) and not (decided.diverted and claims.may_recheck):
+            return claims.stop(claims.next_in)
+        return not request.may_be_cut(job.args for job in claims.jobs)
+
+    def _find_candidates(
+        self, request: ClaimRequest, snapshot: LimitSnapshot, batch: int, claims: _ClaimProgress, now: Micros | None
+    ) -> tuple[list[str] | None, Candidates | None] | None:
+        """Requeue held jobs that may be able to start, and fetch up to `batch` candidates."""
+        queues = list(dict.fromkeys(request.queues))
+        boosts = [(partition.limit, partition.key, factor) for partition, factor in claims.boosts.items()]
+        known = (list(snapshot.sizes), snapshot.encoded, snapshot.overrides)
+        arguments = (
+            request.worker,
+            queues,
+            batch,
+            *known,
+            MAX_RECHECKS - claims.rechecks,
+            min(request.slots, request.limit),
+            boosts,
+            request.starts,
+            request.max_bytes,
+            request.skip_paused,
+            request.skip_tasks or None,
+            _by_key(request),
+            bool(request.rotation and request.rotation.weights),
+        )
+        return _candidates(self._client.run("candidates", *arguments, now=now))
+
+    def _decide(
+        self,
+        request: ClaimRequest,
+        snapshot: LimitSnapshot,
+        needs: Mapping[str, tuple[Partition, ...]],
+        costs: Costs,
+        bounds: Bounds,
+        now: Micros | None,
+    ) -> Admission | bool | None:
+        """Have the server claim or hold each candidate, given the partitions that it needs."""
+        numbers = {needed: number for number, needed in enumerate(dict.fromkeys(filter(None, needs.values())), 1)}
+        kinds = [numbers.get(needed, 0) for needed in needs.values()]
+        partitions = [[(partition.limit, partition.key) for partition in needed] for needed in numbers]
+        known = (snapshot.encoded, snapshot.overrides, list(snapshot.sizes))
+        arguments = (request.worker, list(needs), kinds, partitions, *known, bounds.slots, bounds.at_once, bounds.left)
+        more = (bounds.starts, _by_key(request), _by_number(needs, costs))
+        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, *more, now=now))
+        return decided
+
+
+@dataclass
+class _ClaimProgress:
+    """The accumulated result of one claim."""
+
+    jobs: list[Claimed] = field(default_factory=list)
+    permits: dict[str, Permits] = field(default_factory=dict)
+    held: int = 0
+    rechecks: int = 0
+    """The number of recheck passes made."""
+    limited: bool = False
+    """Whether any job was subject to a limit."""
+    reserved: bool = False
+    """Whether the claim stopped at a job that may not be prefetched."""
+    other_queues: bool = False
+    """Whether jobs of other queues were requeued."""
+    boosts: dict[Partition, int] = field(default_factory=dict)
+    """Partitions that should requeue more jobs than they have capacity for, with the factor."""
+    more: bool = True
+    next_in: Micros | None = None
+    starts: Reserved | None = None
+
+    @property
+    def may_recheck(self) -> bool:
+        return self.rechecks < MAX_RECHECKS
+
+    def bounds(self, request: ClaimRequest) -> Bounds:
+        so_far = len(self.jobs)
+        slots = max(0, min(request.slots, request.limit) - so_far)
+        at_once = slots if request.at_once is None else max(0, request.at_once - so_far)
+        return Bounds(
+            request.limit - so_far, slots, at_once, max(1, request.starts - so_far) if request.starts and slots else 0
+        )
+
+    def batch(self, bounds: Bounds, held_per_job: int) -> int:
+        """Return how many candidates to fetch: enough for the slots, or more if those were too few or only prefetch is left."""
+        first = first_batch(bounds.slots, bounds.starts, held_per_job) or bounds.left
+        return min(CANDIDATE_BATCH if self.limited and bounds.slots else first, MAX_PER_SCRIPT)
+
+    def add(
+        self, decided: Admission, needs: Mapping[str, tuple[Partition, ...]], sizes: Mapping[str, Size], bounds: Bounds
+    ) -> None:
+        for reply in decided.claimed:
+            job = records.claimed(reply)
+            needed = needs[reply.id]
+            self.jobs.append(job)
+            if permits := tuple(
+                (partition.limit, partition.key) for partition in needed if isinstance(sizes[partition.limit], Concurrency)
+            ):
+                self.permits[job.id] = permits
+            self.limited |= bool(needed)
+        times = zip(decided.claimed, decided.starts, strict=True)
+        if starts := {records.canonical_id(reply.id): at for reply, at in times if at is not False}:
+            self.starts = _reservation(starts, decided.now, sizes, decided.key_sizes)
+        self.held += decided.held
+        self.limited |= decided.held > 0
+        self.reserved |= decided.examined < decided.still_queued and len(decided.claimed) < bounds.slots
+        self.next_in = decided.next_in
+        for name, key in decided.diverted:
+            partition = Partition(name, key)
+            self.boosts[partition] = self.boosts.get(partition, 1) * REQUEUE_FACTOR
+
+    def stop(self, next_in: Micros | None) -> bool:
+        """Record that nothing more can be claimed, and return `False`."""
+        self.next_in = next_in
+        self.more = self.other_queues
+        return False
+
+    def result(self, request: ClaimRequest) -> AdmissionResult:
+        jobs = in_start_order(request.rotation, self.jobs)
+        return AdmissionResult(jobs, self.permits, self.held, self.reserved, self.more, self.next_in, self.starts)
+
+
+def _reservation(starts: Mapping[str, Micros], at: Micros, sizes: Mapping[str, Size], key_sizes: Iterable[KeySize]) -> Reserved:
+    own = {Partition(each.name, each.key): read_size(each.size) for each in key_sizes if each.size}
+    return Reserved(starts, at, intervals(sizes), key_intervals(sizes, own))
+
+
+def _by_key(request: ClaimRequest) -> bool:
+    return request.rotation is not None and request.rotation.by_key
+
+
+def _encode_size(size: Size) -> tuple[int | None, ...]:
+    return (size.most, None) if isinstance(size, Concurrency) else (None, size.interval, *astuple(size))
+
+
+def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> tuple[dict[str, tuple[Partition, ...]], Costs]:
+    """Return the partitions that each job needs, among the limits that the worker knows, and the jobs' costs."""
+    needs, costs = {}, {}
+    costly = has_costs(sizes)
+    for job in jobs:
+        id = records.canonical_id(job.id)
+        partitions = limits.instances(id, job.task, job.args)
+        if costly and partitions:
+            if (own := limits.costs(id, job.task, job.args)) is None:
+                partitions = ()
+            else:
+                costs[job.id] = own
+        needs[job.id] = tuple(partition for partition in partitions if partition.limit in sizes)
+    return needs, costs
+
+
+def _by_number(ids: Iterable[str], costs: Costs) -> dict[int, Mapping[str, int]]:
+    """Key the costs by each job's position, which Lua counts from one."""
+    return {number: costs[id] for number, id in enumerate(ids, 1) if id in costs} if costs else {}

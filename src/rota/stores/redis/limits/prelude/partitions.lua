@@ -1,0 +1,142 @@
+-- Limit partitions. A partition is identified by its limit's name, NUL and its key. Its hash has the running and held counts,
+-- the held count per queue and task, the last start time and how long to keep it, the end of any cooldown, and the `used` and
+-- `wanted` of `rota.rules.limits.admission.Usage`. Each limit has
+-- two sorted sets of partition keys: those with held jobs by recheck time, and those waiting for time to pass by when they have
+-- capacity.
+
+local Partitions = {}
+
+local partition_deltas = {} -- buffered count changes by partition and field
+local to_recheck = {} -- partitions that may have capacity
+
+-- Return the partition of a permit, which is [name, key].
+function Partitions.name(permit) return permit[1] .. '\0' .. permit[2] end
+
+-- Return a partition's limit name and key.
+function Partitions.split(partition)
+  local at = partition:find('\0', 1, true)
+  return partition:sub(1, at - 1), partition:sub(at + 1)
+end
+
+function Partitions.count(partition, field, by)
+  local fields = members_of(partition_deltas, partition)
+  fields[field] = (fields[field] or 0) + by
+end
+
+-- Have the next claim recheck a partition, if it holds jobs.
+function Partitions.request_recheck(partition) to_recheck[partition] = true end
+
+function Partitions.count_held(partition, queue, task, by)
+  Partitions.count(partition, 'held', by)
+  Partitions.count(partition, queue .. '\0' .. task, by)
+end
+
+function Partitions.acquire(permits, total)
+  for _, permit in ipairs(permits) do Partitions.count(Partitions.name(permit), 'running', total) end
+end
+
+function Partitions.release(permits, total)
+  for _, permit in ipairs(permits) do
+    Partitions.count(Partitions.name(permit), 'running', -total)
+    Partitions.request_recheck(Partitions.name(permit))
+  end
+end
+
+-- Delete a partition and its index entries.
+function Partitions.delete(partition)
+  local name, key = Partitions.split(partition)
+  call('DEL', partition_key(partition))
+  call('ZREM', PARTITIONS, partition)
+  call('ZREM', PARTITION_EXPIRY, partition)
+  call('ZREM', available_key(name), key)
+end
+
+function Partitions.start_rechecks(partition)
+  local name, key = Partitions.split(partition)
+  call('ZADD', rechecks_key(name), 'NX', now, key)
+  call('SADD', HOLDING_LIMITS, name)
+end
+
+function Partitions.stop_rechecks(partition)
+  local name, key = Partitions.split(partition)
+  call('ZREM', rechecks_key(name), key)
+  if call('EXISTS', rechecks_key(name)) == 0 then call('SREM', HOLDING_LIMITS, name) end
+end
+
+-- Write the buffered counts. A partition that begins to hold jobs is scheduled for a recheck.
+function Partitions.flush()
+  for partition, fields in pairs(partition_deltas) do
+    local key, fewer = partition_key(partition), false
+    for field, by in pairs(fields) do
+      local total = by ~= 0 and call('HINCRBY', key, field, by)
+      if total and total <= 0 then
+        call('HDEL', key, field)
+        if total < 0 then mark_damaged() end
+        if field == 'held' then Partitions.stop_rechecks(partition) end
+        fewer = true
+      elseif total == by then
+        call('ZADD', PARTITIONS, 0, partition)
+        if field == 'held' then Partitions.start_rechecks(partition) end
+      end
+    end
+    if fewer and call('EXISTS', key) == 0 then Partitions.delete(partition) end
+  end
+  for partition in pairs(to_recheck) do
+    local name, key = Partitions.split(partition)
+    if call('ZADD', rechecks_key(name), 'XX', 'LT', 'CH', now, key) == 1 then notify() end
+  end
+  partition_deltas, to_recheck = {}, {}
+end
+
+-- Have claims recheck every partition of a limit that holds jobs.
+function Partitions.recheck_limit(name)
+  local key = rechecks_key(name)
+  if call('EXISTS', key) == 1 then
+    call('ZUNIONSTORE', key, 1, key, 'WEIGHTS', 0)
+    notify()
+  end
+end
+
+-- Do that for every limit: a worker that joins or leaves may be the only one that declares a different size.
+function Partitions.recheck_all()
+  for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do Partitions.recheck_limit(name) end
+end
+
+-- Store field and timestamp pairs in a partition, and keep it at least until `keep`.
+function Partitions.retain(partition, keep, ...)
+  call('HSET', partition_key(partition), ...)
+  call('ZADD', PARTITIONS, 0, partition)
+  call('ZADD', PARTITION_EXPIRY, 'GT', keep, partition)
+end
+
+function Partitions.set_or_delete(partition, field, value)
+  if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
+end
+
+-- The sizes of single keys, each as its partition, NUL and its text. All have the score 0, so they are sorted by name and key.
+local KEY_SIZES = base .. ':key_sizes'
+
+local has_key_sizes
+
+-- Return the size of a partition's key as text, or nil. `rota.rules.limits.key_text.spellings` explains the second lookup.
+function Partitions.key_size(name, key)
+  if key == '' then return nil end
+  if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
+  for _, each in ipairs(has_key_sizes and {key, key:match('^"(.*)"$')} or {}) do
+    local prefix = name .. '\0' .. each
+    local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
+    if found then return found:sub(#prefix + 2) end
+  end
+end
+
+-- Return a partition's current state.
+function Partitions.read(partition)
+  local name, key = Partitions.split(partition)
+  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted')
+  local held = tonumber(found[2]) or 0
+  return {
+    name = name, key = key, running = tonumber(found[1]) or 0, held = held, started = tonumber(found[3]),
+    closed = tonumber(found[4]), used = tonumber(found[5]), wanted = tonumber(found[6]),
+    recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
+  }
+end

@@ -1,0 +1,1 @@
+"""Messages, signals and streams in Redis."""

@@ -1,0 +1,160 @@
+"""Schedules in Redis. Updates are compare-and-swap, and a scheduled run's job is inserted atomically with its update."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec import msgpack
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError
+from rota.model import (
+    DueSchedules,
+    Inserted,
+    NewJob,
+    ScheduleChange,
+    ScheduledRun,
+    ScheduleKey,
+    ScheduleRecords,
+    ScheduleRow,
+    StoredSchedule,
+)
+from rota.stores.base.gates import LASTING_KEYS
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.transfer.store import current_lock
+from rota.stores.shared import transfer_lock
+from rota.stores.shared.schedules import decode_all, encode, revised
+
+_schedules = msgpack.Decoder(tuple[int, list[ScheduleRow]]).decode
+_enqueue_reply = msgpack.Decoder(tuple[bool, str | None]).decode
+_runs_reply = msgpack.Decoder(list[tuple[bool, str | None]]).decode
+_found = msgpack.Decoder(tuple[int, ScheduleRow | None, str | None]).decode
+_due = msgpack.Decoder(tuple[int, int | None, list[str | bool]]).decode
+_REVISION_LENGTH = 16
+
+
+def schedules(client: Client, now: Micros | None) -> tuple[Micros, list[ScheduleRow]]:
+    """`Store.schedules`."""
+    present, rows = _schedules(client.run("schedules", now=now))
+    return present, sorted(rows, key=lambda row: (row.task, row.name))
+
+
+def put(client: Client, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+    """`Store.put_schedules`."""
+    return msgpack.decode(client.run("put_schedules", list(changes)), type=list[bool]) if changes else []
+
+
+def enqueue_periodic(
+    client: Client, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None
+) -> Inserted | None:
+    """`Store.fire`."""
+    enqueued, holder = _enqueue_reply(client.run("enqueue_periodic", before, after, records.encode_job(job), now=now))
+    return _inserted(job, holder) if enqueued else None
+
+
+def load(client: Client, lock_id: str, rows: Sequence[ScheduleRow]) -> None:
+    """`Store.load_schedules`."""
+    _load(client, "load_schedules", lock_id, list(rows))
+
+
+def change(client: Client, key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> bool:
+    """`ExtendedStore.change_schedule`."""
+    while True:
+        at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
+        before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
+        after = change(before, at)
+        write: tuple[object, ...] | None
+        if after.stored is None:
+            write = None if text is None else ()
+        else:
+            write = None if after.stored == before.stored else (*_entry(revised(after.stored)), _layout(after.stored))
+        new = None if after.declared == declared else after.declared
+        purge = declared is not None and after.declared is None
+        if write is None and new is None and not purge:
+            return False
+        revision = None if text is None else text[:_REVISION_LENGTH]
+        # Deleting must work in a server that is out of memory.
+        script = "delete_schedule" if write == () and after.declared == declared else "change_schedule"
+        if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, purge, now=now), type=bool):
+            return True
+
+
+def keys(client: Client, limit: int, after: ScheduleKey) -> list[ScheduleKey]:
+    """`ExtendedStore.schedule_keys`."""
+    index, start = client.key("schedule_index"), f"({_field(after)}".encode()
+    found = client.send(b"ZRANGEBYLEX", index, start, b"+", b"LIMIT", b"0", b"%d" % limit)
+    assert isinstance(found, list)
+    return [(task, name) for task, _, name in (field.decode().partition("\0") for field in found)]
+
+
+def stored(client: Client, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+    """`ExtendedStore.stored_schedules`."""
+    found = []
+    for batch in batched(keys):
+        texts = client.send(b"HMGET", client.key("stored_schedules"), *(_field(key).encode() for key in batch))
+        assert isinstance(texts, list)
+        found += _decoded(texts)
+    return found
+
+
+def due(client: Client, limit: int, skip: int, now: Micros | None) -> DueSchedules:
+    """`ExtendedStore.due_schedules`."""
+    at, next_at, texts = _due(client.run("due_schedules", skip, min(limit, MAX_PER_SCRIPT), now=now))
+    return DueSchedules(at, _decoded(texts), next_at)
+
+
+def enqueue_runs(client: Client, runs: Sequence[ScheduledRun], now: Micros | None) -> dict[ScheduleKey, Inserted | None]:
+    """`ExtendedStore.enqueue_runs`."""
+    sent = [
+        (
+            _field(run.before.key),
+            run.before.revision,
+            *_entry(revised(replace(run.before, state=run.after))),
+            run.job and records.encode_job(run.job),
+        )
+        for run in runs
+    ]
+    replies = zip(runs, _runs_reply(client.run("enqueue_runs", sent, now=now)), strict=True)
+    return {
+        run.before.key: None if run.job is None else _inserted(run.job, holder)
+        for run, (advanced, holder) in replies
+        if advanced
+    }
+
+
+def load_stored(client: Client, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
+    """`ExtendedStore.load_stored_schedules`."""
+    for batch in batched(schedules):
+        _load(client, "load_stored_schedules", lock_id, [(_field(each.key), *_entry(each), _layout(each)) for each in batch])
+
+
+def _load(client: Client, script: str, lock_id: str, rows: Sequence[object]) -> None:
+    transfer_lock.check_held(current_lock(client), lock_id)
+    if not msgpack.decode(client.run(script, lock_id, rows), type=bool):
+        raise StoreError(
+            "this store is not sealed for importing schedules: another `rota move` may have completed the transfer"
+        )
+
+
+def _inserted(job: NewJob, holder: str | None) -> Inserted:
+    return Inserted(job.id) if holder is None else Inserted(records.canonical_id(holder), existed=True)
+
+
+def _field(key: ScheduleKey) -> str:
+    return "\0".join(key)
+
+
+def _entry(schedule: StoredSchedule) -> tuple[str, Micros | None]:
+    """Return the stored text of a schedule, and its next run unless it is paused."""
+    return schedule.revision + encode(schedule), None if schedule.state.paused else schedule.state.next_at
+
+
+def _layout(schedule: StoredSchedule) -> int | None:
+    """Return the layout that workers must support to advance a schedule."""
+    return None if schedule.job.key_for is None else LASTING_KEYS.layout
+
+
+def _decoded(texts: Iterable[str | bytes | bool | None]) -> list[StoredSchedule]:
+    return decode_all(text[_REVISION_LENGTH:] for text in texts if isinstance(text, str | bytes))

@@ -1,0 +1,137 @@
+"""The transfer lock and job export and import in Redis, for `rota move`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError
+from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
+from rota.model.lasting_keys import LastingKey
+from rota.rules.dependencies import parent_ids, uses_signals
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.logs import store as logs
+from rota.stores.redis.records import JobReply
+from rota.stores.shared import transfer_lock
+
+_MAX_REPLY_BYTES = 8 * 1024 * 1024
+"""Maximum bytes of jobs exported per call. A single larger job is still exported."""
+
+_present = msgpack.Decoder(str | None).decode
+_dumped = msgpack.Decoder(
+    tuple[str | None, list[tuple[JobReply, list[records.Attempt], str | None, list[logs.StoredLog]]]]
+).decode
+_loaded = msgpack.Decoder(int | str | None).decode
+
+
+def lock(client: Client, wanted: TransferLock) -> None:
+    """`Store.seal`."""
+    texts = transfer_lock.error_text(wanted), transfer_lock.to_json(wanted)
+    present = _present(client.run("transfer_lock", wanted.id, wanted.run, *texts, wanted.done, wanted.takes_over))
+    transfer_lock.check_acquirable(None if present is None else transfer_lock.from_json(present), wanted)
+
+
+def unlock(client: Client, held: TransferLock) -> bool:
+    """`Store.unseal`."""
+    return msgpack.decode(client.run("transfer_unlock", transfer_lock.to_json(held)), type=bool)
+
+
+def current_lock(client: Client) -> TransferLock | None:
+    """`Store.sealed`."""
+    found = client.send(b"HGET", client.key("seal"), b"text")
+    return transfer_lock.from_json(found.decode()) if isinstance(found, bytes) else None
+
+
+def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
+    """`Store.dump`."""
+    start = None if after is None else records.compact_id(after)
+    while True:
+        start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
+        if dumped or start is None:
+            return [_exported(client, *each) for each in dumped]
+
+
+def load_keys(client: Client, lock_id: str, keys: Sequence[LastingKey]) -> None:
+    """`ExtendedStore.load_keys`."""
+    for batch in batched(keys):
+        entries = [
+            (
+                *key.name,
+                records.compact_id(key.job),
+                key.created_at,
+                key.expires_at,
+                key.digest,
+                [*map(records.compact_id, key.jobs)],
+            )
+            for key in batch
+        ]
+        while not msgpack.decode(client.run("load_keys", lock_id, entries), type=bool):
+            transfer_lock.check_held(current_lock(client), lock_id)
+
+
+def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
+    """`Store.load`."""
+    transfer_lock.check_held(current_lock(client), id)
+    added: int | str | None = _loaded(client.run("load", id, [_encode_job(job) for job in jobs], now=now))
+    if isinstance(added, str):
+        holder = records.canonical_id(added)
+        raise StoreError(
+            f"a job cannot be imported because its unique key is held by job {holder} of the same task: cancel or delete "
+            "one of the two"
+        )
+    if added is None:
+        raise StoreError("this store is not sealed for importing jobs: another `rota move` may have completed the transfer")
+    return added
+
+
+def declarations(client: Client) -> list[TaskRow]:
+    """`Store.declarations`."""
+    return records.tasks(client.run("declarations", None))
+
+
+def _exported(
+    client: Client, reply: JobReply, attempts: Sequence[records.Attempt], causes: str | None, stored: list[logs.StoredLog]
+) -> ExportedJob:
+    job = records.row(reply)
+    permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
+    looks = 0 if job.state.final else reply.fields.looks or 0
+    links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
+    ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
+    kept = workflows.kept_outcomes(client, parent_ids(links))
+    claim = reply.fields.start_claim
+    start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
+    own_logs = tuple(logs.rows(job.id, stored))
+    return ExportedJob(job, tuple(records.attempt_rows(attempts, causes)), looks, permits, links, ticket, kept, start, own_logs)
+
+
+def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
+    """Return [id, fields, attempts, links, ticket, kept, uses signals, logs]."""
+    job, start = exported.job, exported.start
+    values: dict[str, Any] = {name: None if (value := getattr(job, name)) is False else value for name in records.STORED}
+    values |= {"plain": False, "looks": exported.looks or None, "partition": job.held_by, "permits": exported.places or None}
+    values |= {"exact": records.exact_digits(job.due), "linked": bool(exported.links) or None}
+    values["cancelled_by"] = job.cancelled_by and records.compact_id(job.cancelled_by)
+    if start is not None:
+        values |= {"start_claim": start.claim, "at_most_once": start.at_most_once or None}
+    return (
+        records.compact_id(job.id),
+        records.Fields(**values),
+        [_attempt(each) for each in exported.attempts],
+        workflows.encode_links(exported),
+        exported.ticket,
+        [(records.compact_id(each.id), each.task, each.state, each.result, each.reason) for each in exported.kept],
+        uses_signals(exported),
+        [(log.claim, log.attempt, log.data) for log in exported.logs],
+    )
+
+
+def _attempt(attempt: AttemptRow) -> tuple[object, ...]:
+    failure = attempt.failure
+    values = (None, None, None) if failure is None else (failure.type, failure.message, failure.trace)
+    head = (attempt.claim, attempt.attempt, attempt.worker, attempt.ended_at, attempt.outcome, attempt.took)
+    return (*head, *values, attempt.cause)

@@ -1,0 +1,1 @@
+"""Workers and their leases in Redis."""

@@ -1,0 +1,72 @@
+-- flags: none
+-- Rescue up to `limit` jobs of workers whose lease has expired, and delete such workers once they have none: [now, limit].
+-- Returns the jobs with the fields of `Lost`, and the time until the next lease expires.
+
+local limit = input[2]
+local lost, released = {}, 0
+
+local SUSPECT_AFTER, SPARED_UNTIL = 2, 8 -- see rules/retry/crashes.py
+
+-- An older process resets the attempts without the losses.
+local function counted_losses(job) return math.min(job[LOSSES] or 0, job[CLAIM] - job[EXCUSED] - 1) end
+
+local function rescue(worker, name, records_starts, id, alone)
+  local job = owned(worker, id)
+  if not job then return end
+  local attempt = job[CLAIM] - job[EXCUSED]
+  local last = attempt >= job[MAX_ATTEMPTS]
+  if last and records_starts and not (job[START_CLAIM] or job[CANCELLING]) then
+    release_job(worker, id, 'its worker was lost before it started', 'unstarted')
+    released = released + 1
+    return
+  end
+  local who = name == '' and worker or name .. ' (' .. worker .. ')'
+  local reason = 'worker lost: the lease of ' .. who .. ' ran out'
+  local losses = counted_losses(job)
+  local spared = losses >= SUSPECT_AFTER and losses + (job[SPARED] or 0) < SPARED_UNTIL
+    and not (alone or job[AT_MOST_ONCE] or job[CANCELLING])
+  local cause
+  if job[AT_MOST_ONCE] and not job[CANCELLING] then
+    reason, cause = 'interrupted: ' .. reason, 'interrupted'
+  elseif spared then
+    cause = 'lost_together'
+  elseif alone and job[START_CLAIM] and losses >= SUSPECT_AFTER then
+    reason, cause = reason .. ', and it had no other job', 'lost_alone'
+  end
+  record_attempt(id, job, 'lost', now - (job[CLAIMED] or now), 'WorkerLost', reason, '', cause)
+  if job[CANCELLING] then
+    finish_job(id, job, 'cancelled', reason)
+  elseif (last and not spared) or job[AT_MOST_ONCE] then
+    finish_job(id, job, 'failed', reason)
+  else
+    if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
+    if spared then
+      job[EXCUSED], job[SPARED] = job[EXCUSED] + 1, (job[SPARED] or 0) + 1
+    end
+    job[LOSSES] = spared and losses or losses + 1
+    requeue(id, job, reason)
+  end
+  lost[#lost + 1] = record(id, job[TASK], job[QUEUE], attempt, worker, job[STATE], name)
+end
+
+for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, 1000)) do
+  if #lost + released >= limit then break end
+  local row = call('HGET', WORKERS, worker)
+  local name = row and cmsgpack.unpack(row)[NAME] or ''
+  local ids = call('HRANDFIELD', running_key(worker), limit - #lost - released) -- a stalled worker may have many
+  fetch(ids)
+  local records_starts = call('HEXISTS', WORKER_STARTS, worker) == 1
+  local alone = call('HLEN', running_key(worker)) == 1
+  for _, id in ipairs(ids) do rescue(worker, name, records_starts, id, alone) end
+  flush()
+  if call('HLEN', running_key(worker)) == 1 then -- the next rescue would take a suspect for the worker's only job
+    local id = call('HRANDFIELD', running_key(worker))
+    local job = load(id)
+    if job and counted_losses(job) >= SUSPECT_AFTER then rescue(worker, name, records_starts, id, false) end
+    flush()
+  end
+  if call('EXISTS', running_key(worker)) == 0 then delete_worker(worker) end
+end
+
+local next_lease = call('ZRANGE', LEASES, 0, 0, 'WITHSCORES')[2]
+return done(array(2) .. list(lost) .. pack(next_lease and math.max(0, next_lease - now) or nil))

@@ -1,0 +1,333 @@
+"""Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import cache, partial
+from operator import itemgetter
+from typing import NamedTuple, TypeVar
+
+import msgspec
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import ConfigError, StoreUnavailable
+from rota.model import Dependency, Inserted, NewJob, State
+from rota.model.lasting_keys import NO_TASK
+from rota.model.workflows import AFTER, Restart
+from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
+from rota.rules.messages import ID_PREFIX
+from rota.rules.steps.names import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
+from rota.stores.base.dialect import Steps, postgres_state
+from rota.stores.shared.chunks import MAX_JOBS, is_linked
+from rota.stores.sql.batches.store import NewItems
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.rows import as_json
+
+T = TypeVar("T")
+
+_LOCK_TRIES = 4
+"""How often an insert tries to lock a parent before it leaves that to `promote`."""
+_DEADLOCK = "40P01"
+TAGS = {tag: stored_name("", tag) for tag in (SIGNAL, GATHER, STREAM)}
+"""The parameters by which queries recognise the names with these tags."""
+_is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
+
+
+class NewLink(NamedTuple):
+    job: str
+    name: str
+    n: int
+    parent: str
+    strict: bool = False
+    output: bool = False
+
+
+class Linker:
+    """Takes the links off the jobs of one insert, so that any method can insert them, and stores the links afterwards.
+
+    Both happen in one transaction, so no worker sees a job without its links. Full batches start last, so that an item which
+    waits for a parent does not count.
+    """
+
+    def __init__(self, now: Micros | None) -> None:
+        self._items = NewItems(now)
+        self._linked: dict[str, tuple[tuple[Dependency, ...], str | None]] = {}
+        self._halting: set[str] = set()
+
+    def detach(self, jobs: Iterable[NewJob]) -> Iterator[NewJob]:
+        """Yield the jobs without their parents and sequences."""
+        for job in jobs:
+            self._items.note(job)
+            if is_linked(job):
+                self._linked.setdefault(job.id, (job.after, job.sequence))
+                if job.halt:
+                    self._halting.add(job.id)
+                yield replace(job, after=(), sequence=None, halt=False)
+            else:
+                yield job
+
+    def link(self, run: Run, results: list[Inserted]) -> list[Inserted]:
+        """Run `steps` on the store's own connection, and return `results`."""
+        run_steps(run, self.steps(results, callers=False))
+        return results
+
+    def steps(self, results: Sequence[Inserted], *, callers: bool) -> Steps[None]:
+        """Link the jobs that were added. `results` are in the order of the call. If this raises, roll the insert back."""
+        if self._linked:
+            yield from self._link_steps(results, callers)
+        yield from self._items.start_steps(results)
+
+    def _link_steps(self, results: Sequence[Inserted], callers: bool) -> Steps[None]:
+        order: dict[str, int] = {}
+        for result in results:
+            if not result.existed:
+                order.setdefault(result.id, len(order))
+        added: set[str] = set()
+        for batch in batches([id for id in self._linked if id in order]):
+            added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
+        ids = sorted(added, key=order.__getitem__)
+        links = yield from _join_sequences({id: name for id in ids if (name := self._linked[id][1]) is not None})
+        for batch in batches([id for id in ids if id in self._halting]):
+            yield "set_halt", {"ids": batch}
+        for id in ids:
+            for n, each in enumerate(self._linked[id][0], 1):
+                # A parent that comes later could form a cycle.
+                if order[each.parent] >= order[id] if each.parent in order else not _is_id(each.parent):
+                    raise unknown_parent(id, each.parent)
+                links.append(NewLink(id, AFTER, n, each.parent, each.strict, each.output))
+        yield from _put_links(links, order, callers=callers)
+        for batch in batches(ids):
+            if missing := (yield "missing_parent", {"ids": batch}):
+                raise unknown_parent(*missing[0])
+            yield from _begin_waiting(batch)
+
+
+def link_children(job: str, name: str, children: Sequence[str], numbers: Iterable[int] | None = None) -> Steps[None]:
+    """Link a running job to the jobs that its step has just inserted. By default they are numbered from 1."""
+    numbered = enumerate(children, 1) if numbers is None else zip(numbers, children, strict=True)
+    links = [NewLink(job, name, n, child, output=True) for n, child in numbered]
+    yield from _put_links(links, set(children), callers=False, count=False)
+    yield "add_waits", {"job_id": job, "number": len(links)}
+
+
+def retry_finished(
+    run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False, restart: Restart | None = None
+) -> list[str]:
+    """Requeue locked, finished jobs with the children that left no result, and make them wait again.
+
+    Returns the ids of all that were requeued. The others of `finished` have a key that is taken. `restart` does not apply to
+    the children.
+    """
+    retried: list[str] = []
+    sequences: dict[str, str] = {}
+    links: list[NewLink] = []
+    listening: set[str] = set()
+    level = dict(finished)
+    while level:
+        names = run("finished_sequences", {"ids": list(level)})
+        run("keep_outcomes", {"ids": list(level)})
+        moved = {row[0] for row in run("retry_finished", {"ids": list(level), "now": now})}
+        ids = sorted(moved)
+        retried += ids
+        sequences |= {id: name for id, name in names if id in moved}
+        with releasing_ids(run, ids):
+            for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
+                run("delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
+            if restart is None:
+                delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
+            else:
+                forget(run, ids, restart)
+                restart = None
+        waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
+        listening.update(id for id, name in waits if name.endswith(TAGS[GATHER]))
+        run("delete_predecessors", {"ids": ids})
+        reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
+        links += reopened
+        gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
+        repeated = {
+            (job, name)
+            for job, name in gathers
+            if not run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
+        }
+        level = _lock_repeated(run, [link.parent for link in reopened if (link.job, link.name) in repeated])
+    halted = {id for (id,) in run("in_sequences", {"ids": retried})} if links else set()  # the others have yet to join
+    predecessors = run_steps(run, _join_sequences(sequences))
+    if links:
+        links = _without_parents_behind(run, links, halted)
+        run("restore_outcomes", {"ids": retried})
+    all_links = links + predecessors
+    run_steps(run, _put_links(all_links, (), callers=False))
+    if links:
+        run("mark_missing_children", {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE})
+    if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
+        listening.difference_update(link.job for link in all_links if link.name == AFTER)
+        run("count_waits", {"ids": linked})
+        run("begin_waiting", {"ids": [id for id in linked if id not in listening]})
+    return retried
+
+
+@contextmanager
+def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
+    """Delete the ids of the messages that these jobs lose in the block, so that their senders can post them again."""
+    params = {"ids": ids, "name": ID_PREFIX}
+    before = run("message_arrivals", params)
+    yield
+    if any(value is not None for *_, value in before):
+        had, has = (
+            {(job, arrival) for job, _, arrival, value in rows if value is None}
+            for rows in (before, run("message_arrivals", params))
+        )
+        for job, name, arrival, value in before:
+            if value is not None and (job, arrival) in had and (job, arrival) not in has:
+                run("delete_named", {"job_id": job, "names": [name]})
+                if lasting := msgspec.json.decode(value):
+                    run("delete_key", {"task": NO_TASK, "key": lasting[0], "job_id": lasting[1]})
+
+
+def delete_steps(run: Run, ids: list[str]) -> None:
+    """Delete the steps, signals, items and versions of these jobs."""
+    if ids:
+        run("delete_steps", {"ids": ids} | TAGS)
+        run("clear_streams", {"ids": ids} | TAGS)
+        run("forget_versions", {"ids": ids})
+
+
+def forget(run: Run, ids: list[str], restart: Restart) -> None:
+    """Delete some of the steps, signals and items of these jobs."""
+    for id in ids:
+        kept = [(new, *row) for old, new in restart.signals for row in run("take_signal", {"job_id": id, "name": old})]
+        for names in batches(list(restart.names)):
+            run("delete_named", {"job_id": id, "names": names})
+        for name, value, arrival in kept:
+            run("keep_signal", {"job_id": id, "name": name, "result": value})
+            run("set_arrival", {"job_id": id, "name": name, "until": arrival})
+        for name, first, last in restart.items:
+            run("clear_items", {"job_id": id, "name": name, "number": first, "until": last})
+    run("forget_versions", {"ids": ids})
+
+
+def reopen_followers(run: Run, retried: list[str]) -> list[str]:
+    """Reopen the links to these retried jobs that their followers have not gone on from. Return those followers, locked."""
+    found = [(new_link(*link), last, awaited) for *link, last, awaited in run("ended_follower_links", {"ids": retried})]
+    if not found:
+        return []
+    states = run("lock_unfinished", {"ids": list({link.job for link, _, _ in found})})
+    waiting = {id for id, state in states if state != State.RUNNING}
+    passed = list({link.job for link, last, _ in found if link.name not in (last, AFTER)})
+    gathering = {(job, name) for job, name in run("open_steps", {"ids": passed})} if passed else set()
+    is_behind = cache(partial(_is_behind_in_sequence, run))
+    own = set(retried)
+    links = [
+        link
+        for link, last, awaited in found
+        if link.job in waiting
+        and (link.name == last or (link.job, link.name) in gathering or link.job in own)
+        and not (awaited and is_behind(link.parent))
+    ]
+    run_steps(run, _put_links(links, own, callers=False))
+    followers = list({link.job for link in links})
+    run("count_waits", {"ids": followers})
+    return followers
+
+
+def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
+    """Lock these children, and return the states of those that a retry repeats."""
+    if not children:
+        return {}
+    states = {id: State(state) for id, state in run("lock_finished", {"ids": children})}
+    return {id: states[id] for (id,) in run("repeated_children", {"ids": list(states)})}
+
+
+def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:
+    """Close the reopened links of halted jobs to parents that may be waiting for them, and return the other links."""
+    is_behind = cache(partial(_is_behind_in_sequence, run))
+    closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.parent)}
+    for link in closed:
+        run("close_link", {"job_id": link.job, "number": link.n})
+    return [link for link in links if link not in closed]
+
+
+def _is_behind_in_sequence(run: Run, job: str) -> bool:
+    """Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower."""
+    seen, level = {job}, [job]
+    while level:
+        if any(earlier is not None for _, earlier in run("predecessors", {"ids": level})):
+            return True
+        level = list({id for (id,) in run("open_parents", {"ids": level})} - seen)
+        seen.update(level)
+    return False
+
+
+def new_link(job: str, name: str, n: int, parent: str, strict: int, output: int) -> NewLink:
+    """Convert the columns of a stored link."""
+    return NewLink(job, name, n, parent, bool(strict), bool(output))
+
+
+def links_json(links: Iterable[NewLink], awaited: Collection[str]) -> str:
+    """Return the parameter of `put_links`."""
+    return as_json([(*link, link.parent in awaited) for link in links])
+
+
+def batches(items: list[T]) -> Iterator[list[T]]:
+    return (items[at : at + MAX_JOBS] for at in range(0, len(items), MAX_JOBS))
+
+
+def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
+    """Store links, and mark their parents as awaited where that delays nobody. This transaction has inserted `own`."""
+    for batch in batches(links):
+        parents = {link.parent for link in batch}
+        awaited: set[str] = set()
+        if inserted := [id for id in parents if id in own]:
+            awaited.update(id for (id,) in (yield "await", {"ids": inserted}))
+        for tries_left in reversed(range(1 if callers else _LOCK_TRIES)):
+            if others := list(parents - awaited):
+                awaited.update(id for (id,) in (yield "await_committed" if callers else "await_unlocked", {"ids": others}))
+            if not (tries_left and parents != awaited and (yield "await_briefly_locked", {"ids": list(parents - awaited)})):
+                break
+        yield "put_links", {"entries": links_json(batch, awaited), "count": count}
+
+
+def _begin_waiting(ids: list[str]) -> Steps[None]:
+    yield "count_waits", {"ids": ids}
+    yield "begin_waiting", {"ids": ids}
+
+
+def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
+    """Put jobs at the ends of their sequences, in this order, and return the links to their predecessors."""
+    if not sequences:
+        return []
+    names = list(set(sequences.values()))
+    try:
+        [[isolation, *_]] = yield "lock_sequences", {"names": names}
+    except Exception as error:  # only the caller's connection throws its errors in here
+        if postgres_state(error) != _DEADLOCK:
+            raise
+        which = f"the sequence {names[0]!r}" if len(names) == 1 else f"one of {len(names):,} sequences"
+        raise StoreUnavailable(
+            f"your transaction deadlocked waiting for {which}, which another transaction has enqueued into while it waits for "
+            "yours: roll yours back and run it again. A transaction locks each sequence that it enqueues into until it ends, "
+            "so enqueue into sequences in the same order everywhere, or all in one `app.together()` block"
+        ) from error
+    if isolation not in ("read committed", "read uncommitted"):
+        raise ConfigError(
+            f"a job with a `sequence` cannot be enqueued at the isolation level {isolation}, which may hide the job before it: "
+            "use read committed, or enqueue after your commit"
+        )
+    last: dict[str, tuple[str | None, int]] = {}
+    for batch in batches(names):
+        found = yield "last_tickets", {"names": batch}
+        last |= {name: (id, ticket) for name, id, ticket in sorted(found, key=itemgetter(2))}
+    links: list[NewLink] = []
+    for batch in batches(list(sequences)):
+        places: dict[str, tuple[str, int]] = {}
+        for id in batch:
+            name = sequences[id]
+            predecessor, ticket = last.get(name, (None, 0))
+            last[name], places[id] = (id, ticket + 1), (name, ticket + 1)
+            if predecessor is not None:
+                links.append(NewLink(id, AFTER, 0, predecessor))
+        yield "set_tickets", {"ids": batch, "entries": as_json(places)}
+    return links

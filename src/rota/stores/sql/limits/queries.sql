@@ -1,0 +1,38 @@
+-- The queries for limits and their partitions.
+
+-- name: overrides
+-- The limit sizes that were set at run time.
+select name, size from rota_limits
+
+-- name: override
+-- Override a limit's size.
+insert into rota_limits (name, size) values (:name, :size) on conflict (name) do update set size = excluded.size
+
+-- name: clear_override
+-- Restore the size that the code declares.
+delete from rota_limits where name = :name
+
+-- name: partitions_of_limit
+-- The partitions of a limit.
+select name, key from rota_rooms where name = :name
+
+-- name: partitions_with_held_jobs
+-- The partitions that hold jobs and are not yet due for a recheck.
+select name, key from rota_rooms where look_at > :now
+
+-- name: last_held_by
+-- The partitions that last held those of these jobs that are queued.
+select distinct held_limit, held_key from rota_jobs where id in :ids and state = 'queued' and held_limit is not null
+
+-- name: next_available
+-- When a partition of these limits next gains capacity by the passing of time.
+select ({next_opening}), :now
+
+-- name: claim_ids
+-- Claim these jobs for a worker.
+update rota_jobs set {set_claimed}, held_limit = null, held_key = null
+where id in :ids
+
+-- name: held_jobs
+-- The first jobs that a partition holds, in claim order.
+select id from rota_jobs where state = 'held' and held_limit = :name and held_key = :key order by priority desc, due, id limit :limit

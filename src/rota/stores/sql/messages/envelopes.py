@@ -1,0 +1,154 @@
+"""Posts messages to a key in a SQL database, and hands those that a job has left unread to the key's next job.
+
+The write that ends a job marks its envelopes as abandoned. The next `promote` or post to that key delivers them. Neither a
+sender nor a worker then waits for the other's transaction, and an envelope may be committed after its job has ended.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+from hashlib import sha256
+from operator import attrgetter
+from typing import NamedTuple
+
+import msgspec
+
+from rota._utils.clock import Micros
+from rota.errors import StoreUnavailable
+from rota.model import NEVER, State
+from rota.model.jobs import Envelope
+from rota.model.lasting_keys import NO_TASK, KeyName
+from rota.model.workflows import Delivery, Message, Posted
+from rota.rules.messages import envelope_name
+from rota.stores.base.dialect import Row, Steps
+from rota.stores.base.gates import ENVELOPES
+from rota.stores.shared.unread import Undelivered, log_undelivered
+from rota.stores.sql.database import Database, Run, run_steps
+from rota.stores.sql.gate import require_steps
+from rota.stores.sql.insert import insert_steps
+from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.messages.inbox import append_steps
+from rota.stores.sql.rows import as_json
+
+_ALL = {"name": envelope_name("")}
+_decode = msgspec.json.Decoder(Envelope).decode
+
+
+class _Abandoned(NamedTuple):
+    """A row of `abandoned_envelopes`."""
+
+    job: str
+    name: str
+    n: int
+    envelope: Envelope
+    arrival: Micros
+    outcome: str
+    is_stored: bool
+
+    @property
+    def key(self) -> KeyName:
+        return self.envelope.job.task, self.envelope.job.key or ""
+
+    @property
+    def moves(self) -> bool:
+        """The message that started a job stays, or a task that never reads it would run forever."""
+        return self.outcome == State.SUCCEEDED and self.envelope.job.id != self.job
+
+    @property
+    def address(self) -> dict[str, object]:
+        return {"job_id": self.job, "name": self.name, "number": self.n, "until": self.arrival}
+
+
+def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None, *, may_lock: bool) -> Steps[Delivery]:
+    """`ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.inbox.post_steps`."""
+    new, id_key = envelope.job, envelope.id_key
+    yield from require_steps(ENVELOPES)
+    yield from _lock_steps((new.task, new.key or ""))
+    if id_key is not None and (yield from lasting_keys.reserve_steps({(NO_TASK, id_key): new}, now)):
+        return Delivery(Posted.DUPLICATE)
+    # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
+    holder = yield from _holder(envelope)
+    earlier = [each for each in _abandoned((yield "abandoned_envelopes", _ALL)) if each.key == (new.task, new.key)]
+    if any(each.moves for each in earlier):  # the holder may have had them and just ended, and would refuse them as duplicates
+        holder = None
+    holder = yield from _move_steps(earlier, holder, now, may_lock)
+    delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
+    if id_key is not None and delivery.posted is Posted.ADDED:
+        entry = (NO_TASK, id_key, new.id, None, None, None, None, None if id_for == NEVER else id_for)
+        yield "confirm_keys", {"entries": as_json([entry]), "now": now}
+    return delivery
+
+
+def hand_over(database: Database, now: Micros | None) -> int:
+    """Settle the abandoned envelopes, and return how many. Those of a key to which an open transaction has posted are left."""
+    by_key: dict[KeyName, list[_Abandoned]] = {}
+    for each in _abandoned(database.read("abandoned_envelopes", _ALL)):
+        by_key.setdefault(each.key, []).append(each)
+    settled = 0
+    for group in by_key.values():
+        with suppress(StoreUnavailable):
+            log_undelivered(database.transaction(partial(_settle, group=group, now=now), index_scans=True))
+            settled += len(group)
+    return settled
+
+
+def hand_over_for_transfer(database: Database, lock_id: str) -> None:
+    """Settle the abandoned envelopes, which an export would not show."""
+    if group := _abandoned(database.read("abandoned_envelopes", _ALL)):
+        for key in dict.fromkeys(each.key for each in group):
+            own = [each for each in group if each.key == key]
+            log_undelivered(database.under_transfer_lock(lock_id, partial(_settle, group=own, now=None)))
+
+
+def _abandoned(rows: Sequence[Row]) -> list[_Abandoned]:
+    found = (_Abandoned(job, name, n, _decode(text), *rest) for job, name, n, text, *rest in rows)
+    return sorted(found, key=attrgetter("arrival", "job", "name", "n"))
+
+
+def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[Undelivered]:
+    """Settle the envelopes of one key."""
+    run("brief_locks", {})
+    run_steps(run, _lock_steps(group[0].key))
+    # The sender that had the lock may have added an envelope. Left behind, it could overtake these when they move again.
+    group = _abandoned(run("abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in group})}))
+    run_steps(run, _move_steps(group, None, now, may_lock=True))
+    undelivered = []
+    for each in group:
+        envelope = each.envelope
+        if not each.moves and run("keep_envelope" if each.is_stored else "delete_message", each.address):
+            undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, not each.is_stored))
+            if envelope.id_key is not None and not each.is_stored:
+                run("delete_key", {"task": NO_TASK, "key": envelope.id_key, "job_id": envelope.job.id})
+    return undelivered
+
+
+def _lock_steps(key: KeyName) -> Steps[None]:
+    """Without this, another could start a job with earlier messages, which ends and leaves them behind a later one."""
+    name = "lock " + sha256(as_json(key).encode(errors="surrogatepass")).hexdigest()
+    yield "lock_key", {"name": name}
+    yield "delete_kept", {"names": [name]}
+
+
+def _move_steps(group: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
+    """Deliver those of a key's envelopes that move, and return its holder. Deleting an envelope claims it."""
+    for each in group:
+        if each.moves and (yield "delete_message", each.address):
+            yield "delete_message", each.address | {"name": each.envelope.inbox}
+            holder = (yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)).job or holder
+    return holder
+
+
+def _holder(envelope: Envelope) -> Steps[str | None]:
+    return next((id for (id,) in (yield "holder", {"task": envelope.job.task, "key": envelope.job.key})), None)
+
+
+def _deliver(envelope: Envelope, holder: str | None, max_size: int, now: Micros | None, may_lock: bool) -> Steps[Delivery]:
+    if holder is None:
+        [inserted] = yield from insert_steps([envelope.job], now)
+        holder = inserted.id
+    message = Message(holder, envelope.inbox, envelope.value, max_size, envelope.posted)
+    posted = yield from append_steps(message, envelope, now, may_lock=may_lock)
+    return Delivery(posted, None if posted is Posted.DUPLICATE else holder)

@@ -1,0 +1,58 @@
+"""Stores messages in a SQL database, and moves them into the waits for them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import Link, State
+from rota.model.jobs import Envelope
+from rota.model.workflows import Appended, Message, Posted
+from rota.rules.messages import MESSAGE_SIZE, envelope_name, message_refused, posted_name
+from rota.rules.steps.names import split_name
+from rota.stores.base.dialect import Steps
+from rota.stores.sql.database import Run
+from rota.stores.sql.rows import as_json
+from rota.stores.sql.steps.save import refusal
+
+
+def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
+    """`ExtendedStore.post`. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    job = message.job
+    if message.posted is not None and (yield "has_signal", {"job_id": job, "name": message.posted}):
+        return Posted.DUPLICATE
+    state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+    if state is None or state.final:
+        raise message_refused(job, state)
+    return (yield from append_steps(message, None, now, may_lock=may_lock))
+
+
+def append_steps(message: Message, envelope: Envelope | None, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
+    """Store a message to a job that was unfinished a moment ago. Its id and its envelope get its arrival."""
+    job, inbox, envelopes = message.job, {"job_id": message.job, "name": message.inbox}, envelope_name(message.inbox)
+    yield "lock_inbox", {"job_id": job, "name": posted_name(split_name(message.inbox)[0], "")}
+    posted = {"job_id": job, "name": message.posted}
+    if message.posted is not None and (yield "has_signal", posted):
+        return Posted.DUPLICATE
+    [(size,)] = yield "inbox_size", inbox | {"number": MESSAGE_SIZE}
+    if size + len(message.value) + MESSAGE_SIZE > message.max_size:
+        return Posted.FULL
+    [(number, arrival)] = yield "insert_message", inbox | {"mark": envelopes, "result": message.value, "now": now}
+    if message.posted is not None:
+        yield "keep_signal", posted | {"result": envelope and as_json((envelope.id_key, envelope.job.id))}
+        yield "set_arrival", posted | {"until": arrival}
+    if envelope is not None:
+        yield "insert_envelope", inbox | {"name": envelopes, "number": number, "result": as_json(envelope), "until": arrival}
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+        yield "wake", {"ids": [job], "name": None, "now": now}
+        yield "count_message", inbox | {"number": number, "mark": envelopes}
+    yield "notify_enqueued", {}
+    return Posted.ADDED
+
+
+def take_message(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+    if (refused := refusal(run, worker, job, claim, known)) is not None:
+        return refused
+    for (arrival,) in run("take_message", {"job_id": job, "name": inbox, "wait_name": wait}):
+        run("open_envelope", {"job_id": job, "name": envelope_name(inbox), "until": arrival})
+    return Appended.SAVED

@@ -1,0 +1,85 @@
+"""Stores signals and the items of streams in a SQL database."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import Link, State
+from rota.model.signal_waits import SignalWait
+from rota.model.workflows import Appended
+from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
+from rota.rules.explain.waits import signal_waits_of
+from rota.rules.steps.names import ERROR, REJECTED, SIGNAL, cancel_mark, stored_name, wait_mark
+from rota.stores.base.dialect import Call, Steps
+from rota.stores.sql.database import Run
+from rota.stores.sql.rows import as_json
+from rota.stores.sql.steps.save import claim_params, refusal
+
+_FIRST_COUNTED, _MAX_COUNTED = 1_000, 1_000_000
+"""The first and the last bound up to which scheduled jobs and links are counted, to find out which are fewer."""
+
+
+def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
+    """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    while not (yield "insert_signal", {"ids": [job], "job_id": job, "name": name, "result": value, "now": now}):
+        state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+        if keep and state in KEEPS_SIGNALS:
+            if any(State(locked) in KEEPS_SIGNALS for _, locked in (yield "lock_finished", {"ids": [job]})):
+                return (yield from _keep_steps(job, name, value, now))
+        elif state is None or state.final:
+            raise signal_refused(job, state)
+        elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
+            return False
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+        yield "wake", {"ids": [job], "name": None, "now": now}
+        yield "count_signal", {"job_id": job, "name": name}
+    yield "notify_enqueued", {}
+    return True
+
+
+def early_bytes_steps(job: str, name: str) -> Steps[int | None]:
+    """`ExtendedStore.early_signal_bytes`."""
+    [(size,)] = yield "early_signal_bytes", {"job_id": job, "name": name, "signal": stored_name("", SIGNAL)}
+    return None if size is None else int(size)
+
+
+def wait_links_steps(job: str, name: str) -> Steps[dict[int, State]]:
+    """Return the outcomes of a wait's links by their numbers: 0 is the wait, and 1 its signal or timeout."""
+    return {n: State(outcome) for n, outcome in (yield "wait_links", {"job_id": job, "name": name})}
+
+
+def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bool]:
+    """Store a signal to a finished job, whose lock makes a retry wait for the commit."""
+    rejected, caught = wait_mark(name, REJECTED), wait_mark(name, ERROR)
+    yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": caught}
+    yield "delete_named", {"job_id": job, "names": [rejected]}
+    return bool((yield "late_signal", {"job_id": job, "name": name, "result": value, "now": now}))
+
+
+def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link]) -> Appended:
+    if (refused := refusal(run, worker, job, claim, known)) is not None:
+        return refused
+    run("mark_steps", claim_params(worker, job, claim))
+    run(*add_links_call(job, links))
+    if run("may_announce", {"table": "rota_watches"}):  # otherwise readers find the items by polling
+        run("announce_items", {"job_id": job})
+    return Appended.SAVED
+
+
+def add_links_call(job: str, links: Sequence[Link]) -> Call:
+    return "add_links", {"job_id": job, "entries": as_json([(link.name, link.n, link.outcome, link.result) for link in links])}
+
+
+def waits_steps(limit: int) -> Steps[list[SignalWait]]:
+    """`ExtendedStore.signal_waits`. No index has the jobs that listen, so it reads the fewer of scheduled jobs and links."""
+    jobs = links = counted = 0
+    while jobs == links == counted < _MAX_COUNTED:
+        counted = 10 * counted or _FIRST_COUNTED
+        [(jobs, links)] = yield "wait_sources", {"limit": counted}
+    if not (jobs and links):
+        return []
+    seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
+    params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
+    rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", params
+    return [wait for row in rows for wait in signal_waits_of(*row)][:limit]

@@ -1,0 +1,50 @@
+-- The queries for queues and their pauses.
+
+-- name: queues
+-- The queues that have queued jobs.
+{queued_queues}
+
+-- name: waiting_queues
+-- The same, and the queues with held jobs in the partitions that are rechecked next: [name, whether held].
+select name, false from ({queued_queues}) as queued
+union all
+select queue, true from (
+    with recursive hop (name, key, queue) as (
+        select name, key,
+               (select queue from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key order by queue limit 1)
+        from (select name, key from rota_rooms where look_at is not null order by look_at limit 300) as r
+        union all
+        select name, key,
+               (select queue
+                from rota_jobs
+                where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue
+                order by queue
+                limit 1)
+        from hop
+        where queue is not null
+    )
+    select distinct queue from hop where queue is not null
+) as held
+
+-- name: pause
+-- Pause a queue until a time, for a duration, or until it is resumed. A queue that is already paused keeps its `paused_at`.
+insert into rota_queues (name, paused_at, paused_until, paused_by)
+values (:queue, :now, coalesce(:until, :now + :span), :by)
+on conflict (name) do update
+set paused_until = excluded.paused_until, paused_by = excluded.paused_by,
+    paused_at = case
+        when rota_queues.paused_until is null or rota_queues.paused_until > :now then rota_queues.paused_at
+        else excluded.paused_at
+    end
+
+-- name: resume
+-- Resume a queue, and return whether it was still paused.
+delete from rota_queues where name = :queue returning paused_until is null or paused_until > :now
+
+-- name: pauses
+-- Every pause that was not resumed manually, including expired ones.
+select name, paused_at, paused_until, paused_by from rota_queues order by name
+
+-- name: paused
+-- The queues that are paused now, and until when.
+select name, paused_until, :now from rota_queues where paused_until is null or paused_until > :now

@@ -1,0 +1,200 @@
+-- The queries for finding and counting jobs.
+
+-- name: find
+-- The newest jobs that match a filter. Each half reads its table in descending id order, and is skipped if it cannot match.
+select * from (
+    select * from (
+        select {unfinished_columns}
+        from rota_jobs
+        where :among_live and {job_state} in :states and (:key is null or key = :key) and {job_filter}
+        order by id desc
+        limit :limit
+    ) as live
+    union all
+    select * from (
+        select {finished_columns}
+        from rota_history
+        where :among_finished and state in :states and (:key is null or key = :key) and {job_filter}
+        order by id desc
+        limit :limit
+    ) as finished
+) as either
+order by id desc
+limit :limit
+
+-- name: find_failed
+-- The newest failed jobs, read from their own index.
+select {finished_columns}
+from rota_history
+where state = 'failed' and (:key is null or key = :key) and {job_filter}
+order by id desc
+limit :limit
+
+-- name: find_key
+-- The newest jobs with a unique key, read from the key indexes.
+select * from (
+    select {unfinished_columns} from rota_jobs where key = :key
+    union all
+    select {finished_columns} from rota_history where key = :key
+) as either
+where state in :states and {job_filter}
+order by id desc
+limit :limit
+
+-- name: counts
+-- The number of jobs and their earliest due time, by queue, task and state.
+select queue, task, {job_state}, count(*), min(due)
+from rota_jobs
+group by 1, 2, 3
+union all
+select queue, task, state, count(*), min(due)
+from rota_history
+group by 1, 2, 3
+
+-- name: unfinished
+-- The number of unfinished jobs and their earliest due time, by queue, state and worker.
+select queue, {job_state}, worker, count(*), min(due)
+from rota_jobs
+group by 1, 2, 3
+
+-- name: latest
+-- The most recently finished jobs in a final state.
+select {finished_columns}
+from rota_history
+where {final_state} = :state
+order by finished_at desc
+limit :limit
+
+-- name: unfinished_counts
+-- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
+select queue, task, {job_state}, count(*), min(due),
+       count(*) filter (where state = 'scheduled' and worker is null and due <= :now)
+from rota_jobs
+group by 1, 2, 3
+
+-- name: finished_counts
+-- The counters of finished jobs by queue, task and state, with a lower bound of their due times.
+select queue, task, state, cast(sum(jobs) as bigint), min(oldest)
+from rota_finished_counts
+group by queue, task, state
+having sum(jobs) > 0
+
+-- name: miscounted
+-- By how much the counters of finished jobs are too low, where they are wrong. This reads every finished job.
+{count_differences}
+
+-- name: begin_recount
+-- Prepare for `recount`, in the same transaction.
+delete from rota_finished_counts
+
+-- name: recount
+-- Make the counters of finished jobs exact.
+insert into rota_finished_counts
+{count_differences}
+
+-- name: earliest_finished
+-- The earliest due time by queue and task, among the jobs that first reached a final state.
+select queue, task, min(due)
+from (select queue, task, due from rota_history where {final_state} = :state order by finished_at limit :limit) as earliest
+group by queue, task
+
+-- name: scan
+-- The next ids in descending order, each with whether its job matches. Failed and cancelled jobs have indexes of their own,
+-- which are used unless succeeded jobs are wanted too.
+select id, coalesce(matches and (:queue is null or queue = :queue) and (:task is null or task = :task), false)
+from (
+    select * from (
+        select id, queue, task, true as matches
+        from rota_jobs
+        where :among_live and id < :before
+          and (worker is null and state in :states or worker is not null and 'running' in :states)
+          and (not :attempted or claim > excused)
+        order by id desc
+        limit :limit
+    ) as live
+    union all
+    select * from (
+        select id, queue, task, state in :states from rota_history where :among_finished and id < :before order by id desc limit :limit
+    ) as finished
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'failed' in :states and state = 'failed' and id < :before
+        order by id desc
+        limit :limit
+    ) as failed
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id < :before
+        order by id desc
+        limit :limit
+    ) as cancelled
+) as examined
+order by id desc
+limit :limit
+
+-- name: scan_oldest
+-- The same in ascending order.
+select id, coalesce(matches and (:queue is null or queue = :queue) and (:task is null or task = :task), false)
+from (
+    select * from (
+        select id, queue, task, true as matches
+        from rota_jobs
+        where :among_live and id > :before
+          and (worker is null and state in :states or worker is not null and 'running' in :states)
+          and (not :attempted or claim > excused)
+        order by id
+        limit :limit
+    ) as live
+    union all
+    select * from (
+        select id, queue, task, state in :states from rota_history where :among_finished and id > :before order by id limit :limit
+    ) as finished
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'failed' in :states and state = 'failed' and id > :before
+        order by id
+        limit :limit
+    ) as failed
+    union all
+    select * from (
+        select id, queue, task, true
+        from rota_history
+        where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
+        order by id
+        limit :limit
+    ) as cancelled
+) as examined
+order by id
+limit :limit
+
+-- name: retrying
+-- The newest waiting jobs whose last attempt failed, like `failures`.
+select id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
+       (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
+from rota_jobs as j
+where claim > excused and worker is null
+  and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
+order by id desc
+limit :limit
+
+-- name: error_types
+-- The exception type of the last recorded attempt of each of these jobs.
+select job, error_type
+from rota_attempts as a
+where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
+
+-- name: failures
+-- The most recently failed jobs, each with the exception type of its last attempt and the start of its reason.
+select id, task, queue, finished_at,
+       coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
+       coalesce(substr(reason, 1, :number), '')
+from rota_history as h
+where {final_state} = 'failed'
+order by finished_at desc
+limit :limit

@@ -1,0 +1,147 @@
+"""Saves steps and their children in a SQL database, and converts the rows of links."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from rota._utils.clock import Micros
+from rota.model import KeptOutcome, Link, NewJob, State
+from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
+from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
+from rota.stores.base.dialect import Params, Row, Steps
+from rota.stores.base.journal import has_page, pages
+from rota.stores.shared.chunks import chunked
+from rota.stores.sql.database import Run, Send, run_steps
+from rota.stores.sql.dependencies.links import link_children
+from rota.stores.sql.insert import add
+
+
+def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[Link], name: str, result: str | None) -> bool:
+    """Save a new step without children in one round trip. If this returns false, `save_step` has to decide."""
+    if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
+        return False
+    params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result}
+    params |= {"known_name": known[0].name if known else None, "known_n": known[0].n if known else 0}
+    _, inserted, _ = send([("lock_claim", params), ("insert_claimed_step", params), ("mark_saved_step", params)])
+    return bool(inserted)
+
+
+def save_step(
+    run: Run,
+    worker: str,
+    job: str,
+    claim: int,
+    known: Sequence[Link],
+    name: str,
+    result: str | None,
+    children: Sequence[NewJob],
+    now: Micros | None,
+) -> Appended:
+    if (refused := refusal(run, worker, job, claim, known)) is not None:
+        return refused
+    if not run("insert_step", {"job_id": job, "name": name, "result": result}):
+        found = run_steps(run, _named_steps(job, 1, name, None))
+        return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
+    run_steps(run, mark_steps(worker, job, claim))
+    for chunk in chunked(children):
+        add(run, chunk, now)
+    if children:
+        run_steps(run, link_children(job, name, [child.id for child in children]))
+    return Appended.SAVED
+
+
+def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
+    """Lock a running job, and return why this run may not write to it."""
+    return run_steps(run, refusal_steps(worker, job, claim, known))
+
+
+def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> Steps[Appended | None]:
+    if not (yield "lock_claim", claim_params(worker, job, claim)):
+        return Appended.LOST
+    for query, page in pages(known):
+        if not has_page((yield from _named_steps(*query)), page):
+            return Appended.DIVERGED
+    return None
+
+
+def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Steps[list[Link]]:
+    if name == VERSION_LINK:
+        return [version_link(job, version) for (version,) in (yield "job_version", {"ids": [job]}) if version is not None]
+    params = {"job_id": job, "name": name, "number": -1 if after is None else after[1], "limit": limit}
+    return list(map(link, (yield "named_links", params)))
+
+
+def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
+    if not (found := run("pin_version", {**claim_params(worker, job, claim), "job_version": version})):
+        return None
+    return int(found[0][0])
+
+
+def version_links(run: Run, job: str) -> list[Link]:
+    return run_steps(run, _named_steps(job, 1, VERSION_LINK, None))
+
+
+def replace_children(
+    run: Run, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
+) -> bool:
+    if not run("lock_claim", claim_params(worker, job, claim)):
+        return False
+    missing = run("missing_children", {"job_id": job, "name": name, "reason": MISSING})
+    new = {n: children[n] for (n,) in missing if n in children}
+    for chunk in chunked(list(new.values())):
+        add(run, chunk, now)
+    run_steps(run, link_children(job, name, [child.id for child in new.values()], new))
+    return True
+
+
+def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
+    """Note that a job of each of these gathers runs at most once. A gather is a job and a step."""
+    mark = AT_MOST_ONCE
+    while gathers:
+        for job, name in sorted(map(tuple, gathers)):
+            run("mark_gather", {"job_id": job, "name": name, "mark": name + mark})
+        mark = LEADS_TO_ONCE
+        gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": mark})
+
+
+def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
+    """Save steps, by name and value, in the caller's transaction. The result is that of the last.
+
+    The job is not locked, so its lease can be lost before the commit. The primary key still lets only one attempt commit.
+    """
+    if not (yield "holds_claim", claim_params(worker, job, claim)):
+        return Joined.LOST
+    if not prepared:
+        yield from mark_steps(worker, job, claim)
+    inserted: list[Row] = []
+    for name, result in links:
+        inserted = yield "insert_step", {"job_id": job, "name": name, "result": result}
+    return Joined.SAVED if inserted else Joined.EXISTS
+
+
+def has_written_steps() -> Steps[bool]:
+    """Return whether the caller's transaction may have written anything."""
+    return bool((yield "has_written", {}))
+
+
+def kept_outcome(row: Row) -> KeptOutcome:
+    id, task, state, result, reason = row
+    return KeptOutcome(id, task, State(state), result, reason)
+
+
+def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
+    yield "mark_steps", claim_params(worker, job, claim)
+
+
+def claim_params(worker: str, job: str, claim: int) -> Params:
+    return {"ids": [job], "worker": worker, "number": claim}
+
+
+def link(row: Row) -> Link:
+    """Convert a link's row. Only a link that has ended has an outcome, and the lack of one then means a deleted parent."""
+    job, name, n, parent, strict, output, stage, outcome, result, reason, arrival = row
+    if stage not in ("ended", "counted"):
+        return Link(job, name, n, parent, bool(strict), bool(output))
+    if outcome is None:
+        outcome, reason = State.CANCELLED, DELETED
+    return Link(job, name, n, parent, bool(strict), bool(output), State(outcome), result, reason, arrival)

@@ -1,0 +1,172 @@
+"""Exports and imports jobs, their attempts and permits, and limit state, for a transfer between stores."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from msgspec.structs import astuple
+
+from rota._utils.clock import Micros
+from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
+from rota.model.logs import LogRow
+from rota.rules.dependencies import parent_ids, uncounted
+from rota.rules.messages import envelope_name
+from rota.stores.base.dialect import Params, Row
+from rota.stores.base.gates import ENVELOPES
+from rota.stores.sql import rows
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.dependencies.links import batches
+from rota.stores.sql.gate import require_steps
+from rota.stores.sql.rows import as_json, insert_permits_call
+from rota.stores.sql.steps.save import kept_outcome, link
+
+Read = Callable[[str, Params], list[Row]]
+
+_MAX_BATCH_CHARACTERS = 8 * 1024 * 1024
+"""Approximate maximum size of one exported batch. A single job may exceed it."""
+_MIN_ID = "00000000-0000-0000-0000-000000000000"
+"""Sorts before every job id."""
+
+
+def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
+    """Return up to `limit` jobs with ids greater than `after`, in id order.
+
+    Ids and sizes are read first, so that a batch of large jobs does not exhaust memory.
+    """
+    found = read("dump_ids", {"after": after or _MIN_ID, "limit": limit})
+    link_sizes = {row[0]: row[1] for row in read("link_sizes", {"ids": [id for id, _ in found]})}
+    ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
+    if not ids:
+        return []
+    jobs = [(rows.job(fields), looks) for *fields, looks in read("dump", {"ids": ids})]
+    attempts: dict[str, list[AttemptRow]] = {}
+    for job, *fields in read("dump_attempts", {"ids": ids}):
+        attempts.setdefault(job, []).append(rows.attempt(fields))
+    permits = _permits(read, [job.id for job, _ in jobs if job.state is State.RUNNING])
+    links: dict[str, list[Link]] = {}
+    for row in read("dump_links", {"ids": ids}):
+        links.setdefault(row[0], []).append(link(row))
+    parents = parent_ids(each for own in links.values() for each in own)
+    kept = {row[0]: kept_outcome(row) for row in read("kept_outcomes", {"ids": parents})} if parents else {}
+    tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
+    starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
+    logs: dict[str, list[LogRow]] = {}
+    for row in read("logs", {"ids": ids}):
+        logs.setdefault(row[0], []).append(LogRow(*row))
+    exported_jobs = [
+        ExportedJob(
+            job,
+            tuple(attempts.get(job.id, ())),
+            looks,
+            permits.get(job.id, ()),
+            tuple(links.get(job.id, ())),
+            tickets.get(job.id),
+            tuple(kept[id] for id in parent_ids(links.get(job.id, ())) if id in kept),
+            starts.get(job.id),
+            tuple(logs.get(job.id, ())),
+        )
+        for job, looks in jobs
+    ]
+    return sorted(exported_jobs, key=lambda exported: exported.job.id)
+
+
+def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
+    """Insert the jobs that the store does not have yet, inside a transaction, and return how many."""
+    known = {row[0] for row in run("existing_ids", {"ids": [exported.job.id for exported in jobs]})}
+    new = {exported.job.id: exported for exported in jobs if exported.job.id not in known}
+    unfinished = [exported for exported in new.values() if exported.job.state not in FINAL]
+    finished = [exported for exported in new.values() if exported.job.state in FINAL]
+    attempts = [_attempt(exported, attempt) for exported in new.values() for attempt in exported.attempts]
+    for query, parts in (
+        ("load_unfinished", _fields(unfinished)),
+        ("load_finished", _fields(finished)),
+        ("load_attempts", attempts),
+    ):
+        if parts:
+            run(query, {"jobs": as_json(parts)})
+    if logs := [log for exported in new.values() for log in exported.logs]:
+        run("load_logs", {"entries": as_json(logs)})
+    _restore_partitions(run, unfinished, now)
+    for start in (exported.start for exported in unfinished if exported.start is not None):
+        run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})
+    if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
+        for batch in batches([entry for exported in linked for entry in _links(exported)]):
+            run("load_links", {"entries": as_json(batch)})
+        for kept in {each.id: each for exported in linked for each in exported.kept}.values():
+            fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
+            run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
+        run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
+        if any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links):
+            run_steps(run, require_steps(ENVELOPES))
+    return len(new)
+
+
+def dump_partitions(read: Read, after: LimitState | None, limit: int) -> list[LimitState]:
+    """Return the next partitions that have a last start or a cooldown, ordered by name and key."""
+    name, key = ("", "") if after is None else (after.name, after.key)
+    return [LimitState(*row) for row in read("dump_partitions", {"name": name, "key": key, "limit": limit})]
+
+
+def load_partitions(run: Run, partitions: Sequence[LimitState]) -> int:
+    """Merge limit state, keeping the later of each two timestamps. Return how many partitions changed."""
+    if not partitions:
+        return 0
+    [[changed]] = run("load_partitions", {"partitions": as_json([astuple(partition) for partition in partitions])})
+    return int(changed)
+
+
+def _within_size_limit(found: Sequence[Row]) -> list[str]:
+    """Return as many of these ids as fit in one batch, and at least one."""
+    ids: list[str] = []
+    total = 0
+    for id, size in found:
+        total += size
+        if ids and total > _MAX_BATCH_CHARACTERS:
+            break
+        ids.append(id)
+    return ids
+
+
+def _permits(read: Read, running: list[str]) -> dict[str, Permits]:
+    found: dict[str, set[tuple[str, str]]] = {}
+    for job, name, key in read("dump_permits", {"ids": running}) if running else ():
+        found.setdefault(job, set()).add((name, key))
+    return {job: tuple(sorted(partitions)) for job, partitions in found.items()}
+
+
+def _fields(exported_jobs: Iterable[ExportedJob]) -> list[tuple[object, ...]]:
+    return [(*astuple(exported.job), exported.looks, exported.ticket) for exported in exported_jobs]
+
+
+def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
+    """Return the rows of a job's links. Those without an outcome are new, because their parents may not be loaded yet."""
+    ended = {(each.name, each.n) for each in uncounted(exported)}
+    for position, each in enumerate(exported.links, 1):
+        if each.outcome is not None:
+            stage = "ended" if (each.name, each.n) in ended else "counted"
+        else:
+            stage = "abandoned" if each.name and exported.job.state is State.CANCELLED else "new"
+        yield (*astuple(each), stage, position if each.parent is None and not each.n else None)
+
+
+def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:
+    failure = attempt.failure or Failure("", "", "")
+    message = None if attempt.failure is None else failure.message
+    *fields, _, cause = astuple(attempt)
+    return (exported.job.id, *fields, failure.type, message, failure.trace, cause)
+
+
+def _restore_partitions(run: Run, unfinished: Iterable[ExportedJob], now: Micros | None) -> None:
+    """Store the permits of the running jobs, and mark the partitions of the held jobs for a recheck."""
+    taken: dict[tuple[str, str], dict[str, int]] = {}
+    holding: set[tuple[str, str]] = set()
+    for exported in unfinished:
+        for partition in exported.places:
+            taken.setdefault(partition, {})[exported.job.id] = exported.job.claim
+        if exported.job.held_by is not None:
+            holding.add(exported.job.held_by)
+    if taken:
+        run("lock_partitions", {"partitions": as_json(sorted(taken))})
+        run(*insert_permits_call(taken))
+    if holding:
+        run("recheck_loaded_partitions", {"partitions": as_json(sorted(holding)), "now": now})

@@ -1,0 +1,362 @@
+-- The named queries that are specific to SQLite.
+--
+-- A query may have several statements. They run in order with the same parameters, and the first that returns rows gives the
+-- result. A column named `packed` holds all rows as one JSON array: fetching rows one by one releases and reacquires the GIL
+-- for each, which costs milliseconds per row while another thread is computing.
+
+-- fragment: each_job
+json_each(:jobs)
+
+-- name: insert
+-- Insert jobs, skipping those whose id or key is taken, and return how many were added. The second column is for Postgres,
+-- whose `undo_insert` needs ids.
+{insert_jobs}
+where not exists (select 1 from rota_history where id = {new.id})
+on conflict do nothing;
+select changes(), null
+
+-- name: insert_alike
+-- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id. Ids sort by time, so most
+-- need no lookup among the finished jobs.
+insert into rota_jobs ({plain_columns})
+select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
+       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
+from json_each(:jobs) as job
+where job.key > coalesce((select max(id) from rota_history), '') or not exists (select 1 from rota_history where id = job.key)
+on conflict do nothing;
+select changes(), null
+
+-- name: undo_insert
+-- Delete the jobs that this transaction added last. They are the last rows, because it is the only writer.
+delete from rota_jobs where rowid in (select rowid from rota_jobs order by rowid desc limit :many)
+
+-- fragment: same_job
+j.task = json_extract(e.value, '$[1]') and j.args = json_extract(e.value, '$[2]') and j.context is json_extract(e.value, '$[4]')
+and (j.key is json_extract(e.value, '$[3]') or (j.key is null and j.key_waiting and j.claim > 0))
+
+-- name: compare
+-- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
+-- A key that lasts until the job starts is gone after the first claim.
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = json_extract(e.value, '$[0]')
+union all
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = json_extract(e.value, '$[0]')
+
+-- name: insert_one
+-- Insert a job, unless its id or key is taken.
+{insert_one}
+returning 1
+
+-- name: insert_one_no_returning
+-- Like `insert_one`, for callers that can read the row count. `returning` builds a temporary table, which takes a tenth of a
+-- durable insert's time.
+{insert_one}
+
+-- name: has_queued
+-- Whether a claim on these queues would find anything.
+select 1
+from json_each(:queues) as q
+where exists (select 1 from rota_jobs where queue = q.value and state = 'queued' and worker is null)
+limit 1
+
+-- name: outlook
+-- What an idle worker acts on: the first queue that has queued jobs, whether links are to be settled, when the next scheduled
+-- job is due, when the next waiting job expires, the pauses, and the next run of a stored schedule.
+select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
+       (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
+       (select min(due) from rota_jobs where state = 'scheduled'),
+       (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
+       (select group_concat(name || ' ' || coalesce(paused_until, '')) from rota_queues),
+       (select min(next_at) from rota_stored_schedules)
+
+-- name: merge_queues
+-- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge: it takes the
+-- first of the jobs found so far, and adds the next of that job's queue. It reads one job of every queue, and
+-- one more for each job that it returns.
+with recursive merged (job, queue, priority, due, id) as (
+    select j.rowid, j.queue, j.priority, j.due, j.id
+    from json_each(:queues) as q cross join rota_jobs as j
+    where j.rowid = (
+        select rowid from rota_jobs
+        where queue = q.value and state = 'queued' and worker is null
+        order by priority desc, due, id
+        limit 1
+    )
+    union all
+    select j.rowid, j.queue, j.priority, j.due, j.id
+    from merged as m cross join rota_jobs as j
+    where j.rowid = coalesce(
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due = m.due and id > m.id
+         order by id
+         limit 1),
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due > m.due
+         order by due, id
+         limit 1),
+        (select rowid from rota_jobs
+         where queue = m.queue and state = 'queued' and worker is null and priority < m.priority
+         order by priority desc, due, id
+         limit 1)
+    )
+    order by 3 desc, 4, 5
+    limit :limit
+)
+select json_group_array(job) from merged
+
+-- name: first_of_queue
+-- Like `merge_queues`, for one queue, whose index already has the right order. Merging would slow a large claim by a quarter.
+select json_group_array(rowid)
+from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
+
+-- fragment: claimed.args
+-- `claimed_columns` are the fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
+case when length(args) < :max_inline then args end
+
+-- fragment: claimed.claim
+claim + 1
+
+-- fragment: claimed.key
+case when key_waiting then null else key end
+
+-- fragment: claimed.expires_in
+expires_at - :now
+
+-- fragment: claimed.spared
+coalesce(spared, 0)
+
+-- name: claim
+-- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
+select json_group_array(json_array({claimed_columns})) as packed
+from rota_jobs
+where rowid in :rowids and exists (select 1 from rota_workers where id = :worker);
+update rota_jobs set {set_claimed} where rowid in :rowids and exists (select 1 from rota_workers where id = :worker)
+
+-- name: large_args
+-- Arguments that are faster to read directly than packed into JSON.
+select id, args from rota_jobs where id in :ids
+
+-- name: lock_completed
+-- No-op: a writer locks the whole file.
+select 1
+
+-- fragment: current_claims
+-- The jobs `j` whose claim is current, each with its entry `e`, which is an `End`.
+json_each(:ends) as e cross join rota_jobs as j
+where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
+
+-- name: succeed
+-- Move succeeded jobs to `rota_history`, if their claim is current. The moved jobs are then
+-- among its last rows, and are the only jobs in both tables.
+{insert_finished} 'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
+           json_extract(e.value, '$[{end.result}]'), json_extract(e.value, '$[{end.reason}]')
+from {current_claims};
+select json_group_array(json_array(id)) as packed
+from rota_history as h
+where rowid > (select max(rowid) from rota_history) - json_array_length(:ids)
+  and exists (select 1 from rota_jobs where id = h.id and worker = :worker);
+delete from rota_jobs
+where id in (select id from rota_history where rowid > (select max(rowid) from rota_history) - json_array_length(:ids))
+  and worker = :worker
+
+-- name: drop
+-- Delete finished jobs that are not to be kept, if their claim is current.
+select json_group_array(json_array(j.id)) as packed
+from {current_claims};
+update rota_links
+set stage = 'ended', outcome = null
+where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
+  and +stage = 'new'
+  and parent in (select j.id from {current_claims});
+delete from rota_attempts where job in (select j.id from {current_claims} and j.claim > 1);
+delete from rota_logs where (select max(rowid) from rota_logs) is not null and job in (select j.id from {current_claims});
+delete from rota_jobs where rowid in (select j.rowid from {current_claims})
+
+-- fragment: record_attempt
+insert into rota_attempts (job, {attempt_columns})
+select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[{end.outcome}]'),
+           json_extract(e.value, '$[{end.took}]'),
+       json_extract(e.value, '$[{end.error_type}]'), json_extract(e.value, '$[{end.message}]'),
+           json_extract(e.value, '$[{end.trace}]'), json_extract(e.value, '$[{end.cause}]')
+from {current_claims}
+
+-- name: fail
+-- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
+select json_group_array(json_array(j.id)) as packed
+from {current_claims} and {is_kept};
+{record_attempt} and {is_kept};
+{insert_finished} json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
+           json_extract(e.value, '$[{end.reason}]')
+from {current_claims} and {is_kept};
+delete from rota_jobs where rowid in (select j.rowid from {current_claims} and {is_kept})
+
+-- fragment: is_kept
+(j.halt or json_extract(e.value, '$[{end.only_halting}]') is null)
+
+-- name: put_back
+-- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
+-- cancelled instead.
+-- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
+-- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
+select json_group_array(json_array(j.id)) as packed
+from {current_claims};
+{record_attempt};
+delete from rota_attempts
+where (job, claim) in (
+    select a.job, a.claim
+    from (select j.id, j.claim - 100 as until from {current_claims} and j.claim > 100) as old cross join rota_attempts as a
+    where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
+);
+{insert_finished} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
+from {current_claims} and j.cancelling;
+delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);
+update rota_jobs
+set state = case when woken and requeued.listens then 'queued'
+                 when requeued.wait > 0 or (requeued.parked and (waits > 0 or requeued.listens)) then 'scheduled'
+                 else 'queued' end,
+    due = case when woken and requeued.listens then :now
+               when requeued.parked and (waits > 0 or requeued.listens) then :never
+               else coalesce(:now + requeued.wait, due) end,
+    not_before = :now + requeued.own_wait,
+    reason = requeued.reason, listening = nullif(requeued.listens, false), woken = null,
+    excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
+    spared = case when requeued.cause is null then spared else coalesce(spared, 0) + 1 end,
+    expires_at = case when requeued.unstarted then expires_at end,
+    at_most_once = case when requeued.keeps_start then at_most_once end
+from (
+    select key as id, json_extract(value, '$[{end.claim}]') as claim, json_extract(value, '$[{end.wait}]') as wait,
+           json_extract(value, '$[{end.reason}]') as reason, json_extract(value, '$[{end.excused}]') as excuse,
+           json_extract(value, '$[{end.looks}]') as looks, json_extract(value, '$[{end.cause}]') as cause,
+           json_extract(value, '$[{end.outcome}]') = 'released' and json_extract(value, '$[{end.took}]') = 0 as unstarted,
+           json_extract(value, '$[{end.parked}]') as parked, json_extract(value, '$[{end.keeps_start}]') as keeps_start,
+           json_extract(value, '$[{end.listens}]') as listens, json_extract(value, '$[{end.own_wait}]') as own_wait
+    from json_each(:ends)
+) as requeued
+where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
+
+-- name: progress
+-- Store the progress of running jobs, if their claim is current: [claim, progress] by id.
+update rota_jobs
+set progress = entry.progress
+from (
+    select key as id, json_extract(value, '$[0]') as claim, json_extract(value, '$[1]') as progress from json_each(:reports)
+) as entry
+where rota_jobs.id = entry.id and worker = :worker and rota_jobs.claim = entry.claim
+
+-- name: promote
+-- Queue the scheduled jobs that are due, earliest first, and return how many.
+update rota_jobs
+set state = 'queued'
+where rowid in (select rowid from rota_jobs where state = 'scheduled' and due <= :now order by due limit :limit);
+select changes()
+
+-- name: finalize
+-- Move unfinished jobs to `rota_history` in a final state. A job that waited for other jobs gets its own due time back.
+{insert_finished} :state, {own_due}, :now, null, null, :reason
+from rota_jobs as j
+where id in :ids;
+delete from rota_jobs where id in :ids
+
+-- name: retry_finished
+-- Requeue finished jobs, except those whose key is taken, and return their ids.
+{requeue_finished};
+select id from rota_jobs where id in :ids;
+delete from rota_history where id in :ids and id in (select id from rota_jobs)
+
+-- fragment: final_state
+-- The index of finished jobs is on this expression, which a query must repeat to use it.
+state || ''
+
+-- fragment: is_recent
+id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
+and created_at > :now - :span
+
+-- fragment: queued_queues
+-- The queues that have queued jobs, found with a skip scan of the index.
+with recursive hop (name) as (
+    select (select min(queue) from rota_jobs where state = 'queued' and worker is null)
+    union all
+    select (select min(queue) from rota_jobs where state = 'queued' and worker is null and queue > hop.name)
+    from hop
+    where hop.name is not null
+)
+select name from hop where name is not null
+
+-- name: notify
+-- No-op: idle workers see every commit.
+select 1
+
+-- name: notify_enqueued
+-- No-op, like `notify`.
+select 1
+
+-- name: wake_for_requeued
+-- No-op, like `notify`.
+select 1
+
+-- fragment: keeps_timers
+true
+
+-- fragment: partition_is_due
+look_at <= :now
+  and (
+      name in :names
+      or exists (
+          select 1
+          from rota_jobs
+          where state = 'held' and held_limit = r.name and held_key = r.key
+            and task in (select value from json_each((select tasks from rota_workers where id = :worker)))
+      )
+  )
+
+-- fragment: permit_job
+-- A row if the job that took `permit` is still running.
+select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null
+
+-- fragment: held_queues
+-- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
+with recursive hop (name, key, queue) as (
+    select json_extract(o.value, '$[0]'), json_extract(o.value, '$[1]'),
+           (select min(queue)
+            from rota_jobs
+            where state = 'held' and held_limit = json_extract(o.value, '$[0]') and held_key = json_extract(o.value, '$[1]'))
+    from json_each(:partitions) as o
+    union all
+    select name, key,
+           (select min(queue)
+            from rota_jobs
+            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
+    from hop
+    where queue is not null
+)
+
+-- fragment: partition_is_idle
+look_at is null
+  and coalesce(keep_until, 0) < :now
+  and coalesce(closed_until, 0) < :now
+  and not exists (
+      select 1
+      from rota_places as p cross join json_each(p.jobs) as permit
+      where p.name = rota_rooms.name and p.key = rota_rooms.key
+        and exists ({permit_job})
+  )
+
+-- name: existing_tables
+-- The tables of the database.
+select name from sqlite_master where type = 'table'
+
+-- name: files
+-- The files of a connection's databases.
+pragma database_list
+
+-- fragment: job_size
+500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0) + coalesce((
+    select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0)) from rota_attempts where job = id
+), 0) + coalesce((select sum(length(data)) from rota_logs where job = id), 0)
+
+-- fragment: held_by
+-- The limit and key of the partition that holds an imported job.
+json_extract({row.held_by}, '$[0]'), json_extract({row.held_by}, '$[1]')
+
+-- name: lock_file
+-- Take the write lock until the transaction ends. It deletes nothing.
+delete from rota_workers where false

@@ -1,0 +1,178 @@
+-- SQLite's queries for limits and their partitions.
+
+-- name: candidates
+-- Those jobs as they will be once claimed, and the partition that last held each.
+select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
+from rota_jobs
+where rowid in :rowids
+
+-- name: any_partition_due
+-- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+select 1 from rota_rooms as r where {partition_is_due} limit 1
+
+-- name: due_partitions
+-- The partitions that `any_partition_due` finds.
+select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit
+
+-- name: lock_partitions
+-- Create those of these partitions that are missing: [name, key, …]. The write lock already excludes other writers.
+insert into rota_rooms (name, key)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]')
+from json_each(:partitions)
+where true
+on conflict do nothing
+
+-- name: partition_usage
+-- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
+-- are counted, and the ids of permit rows without a running job are returned.
+with part as materialized (
+    select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
+           json_extract(o.value, '$[2]') as threshold,
+           (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
+    from json_each(:partitions) as o
+    cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
+), recorded as materialized (
+    select part.*, p.id as permit_row, p.adopted,
+           (select count(({permit_job})) from json_each(p.jobs) as permit) as running
+    from part
+    left join rota_places as p on p.name = part.name and p.key = part.key and part.taken > part.threshold
+)
+select name, key, started_at, closed_until, opens_at, look_at, taken, sum(running) filter (where taken > threshold),
+       json_group_array(permit_row) filter (where permit_row is not null and running = 0), :now, max(adopted and running > 0),
+       used, wanted, key_size
+from recorded
+group by name, key
+
+-- name: delete_permits
+-- Delete permit rows whose jobs have all ended.
+delete from rota_places where id in (select value from json_each(:permit_ids))
+
+-- name: partitions_of_jobs
+-- The partitions in which these jobs may have permits. This scans all permit rows, but they are few and it runs rarely.
+select distinct name, key
+from rota_places
+where exists (select 1 from json_each(jobs) as permit where permit.key in :ids)
+
+-- name: insert_permits
+-- Store the permits that jobs take: [name, key, count, claim by id].
+insert into rota_places (name, key, taken, jobs, adopted)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'), :adopted
+from json_each(:permits)
+
+-- name: hold
+-- Mark these queued jobs as held by a partition: [name, key] by id.
+update rota_jobs
+set state = 'held', held_limit = by.name, held_key = by.key
+from (
+    select key as id, json_extract(value, '$[0]') as name, json_extract(value, '$[1]') as key from json_each(:held)
+) as by
+where rota_jobs.id = by.id
+
+-- name: update_partitions
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
+-- recheck. Without a start, the last one stays, with its `used`.
+insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
+       json_extract(value, '$[4]'),
+       case when exists (
+           select 1
+           from rota_jobs
+           where state = 'held' and held_limit = json_extract(value, '$[0]') and held_key = json_extract(value, '$[1]')
+       ) then json_extract(value, '$[5]') end,
+       json_extract(value, '$[6]'), json_extract(value, '$[7]')
+from json_each(:partitions)
+where true
+on conflict (name, key) do update
+set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesce(excluded.keep_until, keep_until),
+    opens_at = excluded.opens_at, look_at = excluded.look_at,
+    used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
+    wanted = excluded.wanted
+
+-- name: release_held
+-- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
+-- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
+{held_queues}
+update rota_jobs
+set state = 'queued'
+where rowid in (
+    select j.rowid
+    from hop cross join rota_jobs as j
+    where hop.queue is not null
+      and j.rowid in (
+          select rowid
+          from rota_jobs
+          where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+            and (:worker is null or task in (select value from json_each((select tasks from rota_workers where id = :worker))))
+            and task not in (select value from json_each(:skip))
+          order by priority desc, due, id
+          limit :many
+      )
+)
+returning queue, task
+
+-- name: start_cooldown
+-- Block starts in these partitions for a duration: [name, key, duration].
+update rota_rooms
+set closed_until = max(coalesce(rota_rooms.closed_until, 0), :now + cooldown.span)
+from (
+    select json_extract(value, '$[0]') as name, json_extract(value, '$[1]') as key, max(json_extract(value, '$[2]')) as span
+    from json_each(:cooldowns)
+    group by 1, 2
+) as cooldown
+where rota_rooms.name = cooldown.name and rota_rooms.key = cooldown.key
+
+-- name: charge
+-- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
+-- names a job applies only if that claim is current.
+update rota_rooms
+set used = max(0, coalesce(used, 1) + charge.units), keep_until = keep_until + charge.span, look_at = min(look_at, :now)
+from (
+    select json_extract(value, '$[0]') as name, json_extract(value, '$[1]') as key, sum(json_extract(value, '$[2]')) as units,
+           max(json_extract(value, '$[3]')) as span
+    from json_each(:entries) as e
+    where json_extract(value, '$[4]') is null or exists (
+        select 1 from rota_jobs where id = json_extract(e.value, '$[4]') and worker = :worker and claim = json_extract(e.value, '$[5]')
+    )
+    group by 1, 2
+) as charge
+where rota_rooms.name = charge.name and rota_rooms.key = charge.key and started_at is not null
+
+-- name: recheck_all_partitions
+-- Mark all partitions that hold jobs for a recheck.
+update rota_rooms set look_at = :now where look_at > :now
+
+-- name: recheck_partitions
+-- Mark those of these partitions that hold jobs for a recheck: [name, key].
+update rota_rooms
+set look_at = :now
+where rowid in (
+    select r.rowid
+    from json_each(:partitions) as o
+    cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
+    where r.look_at > :now
+)
+
+-- name: partition_stats
+-- Each partition that has running or held jobs, a last start or a cooldown.
+select * from (
+    select name, key,
+           (select count(({permit_job}))
+            from rota_places as p
+            cross join json_each(p.jobs) as permit
+            where p.name = r.name and p.key = r.key) as running,
+           (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
+           started_at, closed_until, used, wanted
+    from rota_rooms as r
+) as known
+where running > 0 or held > 0 or started_at is not null or closed_until is not null
+order by name, key
+
+-- name: idle_partitions
+-- Partitions that are no longer in use.
+select rowid from rota_rooms where {partition_is_idle} limit :limit
+
+-- name: prune_partitions
+-- Delete up to `limit` partitions that are no longer in use, and their permit rows.
+delete from rota_rooms where rowid in (select rowid from rota_rooms where {partition_is_idle} limit :limit);
+delete from rota_places
+where not exists (select 1 from rota_rooms where rota_rooms.name = rota_places.name and rota_rooms.key = rota_places.key)

@@ -1,0 +1,69 @@
+-- SQLite's queries for transfers.
+
+-- name: dump_ids
+-- The next job ids, with each job's approximate size in characters.
+select id, weight from (
+    select * from (select id, {job_size} as weight from rota_jobs where id > :after order by id limit :limit) as live
+    union all
+    select * from (
+        select id, {job_size} + coalesce(length(result), 0) from rota_history where id > :after order by id limit :limit
+    ) as finished
+) as either
+order by id
+limit :limit
+
+-- name: dump_permits
+-- The permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`.
+select permit.key, name, rota_places.key
+from rota_places cross join json_each(jobs) as permit
+where permit.key in :ids
+  and exists ({permit_job})
+
+-- name: load_attempts
+-- Import attempts: [job, claim, attempt, worker, ended_at, outcome, took, type, message, trace, cause].
+insert into rota_attempts (job, {attempt_columns})
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
+       json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
+       json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]')
+from json_each(:jobs)
+
+-- name: load_partitions
+-- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
+insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
+       json_extract(value, '$[4]'), json_extract(value, '$[5]')
+from json_each(:partitions)
+where true
+on conflict (name, key) do update
+set used = case when excluded.started_at > coalesce(started_at, -1) then excluded.used else used end,
+    started_at = max(coalesce(started_at, excluded.started_at), coalesce(excluded.started_at, started_at)),
+    keep_until = max(coalesce(keep_until, excluded.keep_until), coalesce(excluded.keep_until, keep_until)),
+    closed_until = max(coalesce(closed_until, excluded.closed_until), coalesce(excluded.closed_until, closed_until))
+where excluded.started_at > coalesce(started_at, -1)
+   or excluded.keep_until > coalesce(keep_until, -1)
+   or excluded.closed_until > coalesce(closed_until, -1);
+select changes()
+
+-- name: recheck_loaded_partitions
+-- Mark these partitions, which hold imported jobs, for a recheck: [name, key].
+insert into rota_rooms (name, key, look_at)
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), :now
+from json_each(:partitions)
+where true
+on conflict (name, key) do update set look_at = excluded.look_at
+
+-- name: has_transfer_lock
+-- Whether there is a transfer lock.
+select 1 from sqlite_master where type = 'table' and name = 'rota_seal'
+
+-- name: transfer_lock
+-- The transfer lock.
+select seal from rota_seal
+
+-- name: insert_transfer_lock
+-- Store the transfer lock.
+insert into rota_seal (seal, lifted) values (:lock, false)
+
+-- name: bypass_transfer_lock
+-- Turn the bypass of the transfer lock on or off. It is turned off before the commit, so no other connection sees it.
+update rota_seal set lifted = :lifted

@@ -1,0 +1,1 @@
+"""What `@app.task` makes of a function: its name, its defaults and how it is called."""

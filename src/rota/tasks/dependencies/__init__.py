@@ -1,0 +1,1 @@
+"""Results that pass from one job to another."""

@@ -1,0 +1,1 @@
+"""The registry of hooks, and the calls of those around an enqueue."""

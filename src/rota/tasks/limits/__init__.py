@@ -1,0 +1,1 @@
+"""The limits and fairness keys of an app's tasks."""

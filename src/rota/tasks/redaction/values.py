@@ -1,0 +1,254 @@
+"""Hides the values under secret keys from pages, listings and searches."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import re
+from collections.abc import Callable, Iterable, Mapping
+from functools import lru_cache
+from types import UnionType
+from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
+
+from msgspec.structs import replace
+
+from rota._utils.signatures import read_signature
+from rota.codec.pending import readable_payload
+from rota.codec.previews import OPEN, Cut, closed
+from rota.errors import ConfigError
+from rota.model import Claimed, JobRow, NewJob
+from rota.rules.explain import Explanation
+from rota.rules.limits import Declared
+from rota.rules.search import Hidden
+from rota.tasks.limits.fairness import FairKey
+
+SECRET_WORDS = (
+    *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
+    *("api_key", "access_key", "private_key", "session_id", "card_number", "cvv"),
+)
+CELERY_ENVELOPE = "secret_envelope"
+"""The argument of a Celery job that has its raw message."""
+REDACTED = Hidden("[redacted]")
+TOO_DEEP = Hidden("[nested too deeply]")
+_UNREADABLE = Hidden("[unreadable]")
+_NOT_SHOWN = Hidden("[not shown]")
+_MAX_DEPTH = 50
+_POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
+_TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
+_ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
+"""What may follow a secret word without a mark, as in `secretkey`."""
+_HEADER_NAME = re.compile(r"[\w-]{1,64}")
+
+
+class DeclaredTask(Protocol):
+    """The parts of a `Task` that show where its secrets are."""
+
+    @property
+    def function(self) -> Callable[..., Any]: ...
+    @property
+    def limits(self) -> tuple[Declared, ...]: ...
+    @property
+    def fair(self) -> FairKey | None: ...
+
+
+class Redactor:
+    """Redacts the value of every key in which a secret word ends a word. Case and punctuation are ignored.
+
+    `tasks` supplies the names of positional arguments and of the fields of named tuples, which are not stored.
+
+    >>> Redactor().payload('{"max_tokens": 9, "token": "a", "headers": [["Cookie", "b"]]}')
+    {'max_tokens': 9, 'token': '[redacted]', 'headers': [['Cookie', '[redacted]']]}
+    """
+
+    def __init__(self, tasks: Mapping[str, DeclaredTask] | None = None, words: Iterable[str] = ()) -> None:
+        self._tasks = {} if tasks is None else tasks
+        self._words = [_letters(word) for word in (*SECRET_WORDS, *words)]
+        self.has_own_words = len(self._words) > len(SECRET_WORDS)
+        if not all(self._words):
+            raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
+        self._secret_words = lru_cache(4096)(lambda key: [word for word in self._words if _has_word(key, word)])
+        self._parameters = lru_cache(1024)(lambda task: _positional_names(self._tasks[task].function))
+
+    def payload(self, text: str) -> Any:
+        """Decode stored JSON and redact it."""
+        return _marked(text, self._redact(_decode(text), (), 0))
+
+    def job(self, row: JobRow) -> JobRow:
+        """Return the job with placeholders for its secrets."""
+        return replace(
+            row,
+            args=masked_json(row.args, self.arguments(row)),
+            context=row.context and masked_json(row.context, self.payload(row.context)),
+            fair=row.fair and self.fair_key(row.fair),
+            result=row.result and masked_json(row.result, self.result(row)),
+        )
+
+    def result(self, job: JobRow) -> Any:
+        """Return a job's redacted result."""
+        hints = self._hints(job.task).get("return", ())
+        return _marked(job.result, self._redact(_decode(job.result or "null"), hints, 0))
+
+    def arguments(self, job: JobRow | NewJob | Claimed) -> Any:
+        """Return a job's redacted arguments. Unnamed ones are a list under `*`."""
+        found = _decode(job.args, readable_payload) if isinstance(job.args, str) else _UNREADABLE
+        if not isinstance(found, dict):
+            return self._redact(found, (), 0)
+        found.pop(OPEN, None)
+        hints = self._hints(job.task)
+        shown = {name: self._member(name, value, hints.get(name, ()), 0) for name, value in found.items()}
+        if isinstance(unnamed := found.get("*"), list) and (names := self.positional_names(job.task, found)):
+            shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
+            if isinstance(job.args, Cut) and self._may_be_secret(job.task, found):
+                shown["*"] = [REDACTED] * len(unnamed)
+        return _marked(job.args, shown)
+
+    def positional_names(self, task: str, arguments: Mapping[str, Any]) -> list[str]:
+        """Return the parameter of each unnamed argument, or nothing without the task's code."""
+        if task not in self._tasks or not isinstance(unnamed := arguments.get("*"), list):
+            return []
+        names, rest = self._parameters(task)
+        return [*(name for name in names if name not in arguments), *[rest] * len(unnamed)][: len(unnamed)]
+
+    def step(self, name: str, text: str) -> Any:
+        """Return a step's redacted value. Its name counts as its key."""
+        return _marked(text, self._member(name, _decode(text), (), 0))
+
+    def is_secret(self, key: str, value: object = "") -> bool:
+        """Return whether a value under this key is hidden. A text's `tokens` are not, nor a number such as `max_tokens`."""
+        words = self._secret_words(key)
+        is_count = words == ["token"] and isinstance(value, int | float | None) and _TOKEN_COUNT.search(_letters(key))
+        return bool(words) and not is_count and (words, _letters(key)) != (["token"], "tokens")
+
+    def hides_keys(self, limit: str) -> bool:
+        """Return whether a limit's partition keys are made from a secret argument."""
+        declared = [each for task in self._tasks.values() for each in task.limits if each.name == limit]
+        # Without the task's code there is only the limit's name, which by default ends with its key's arguments.
+        names = [name for each in declared for name in each.key_arguments or ()] or [limit.partition(" by ")[2]]
+        return any(map(self.is_secret, names))
+
+    def fair_key(self, key: str) -> str:
+        """Return a fairness key for display. It is hidden if any task makes its keys from a secret argument."""
+        names = (name for task in self._tasks.values() if task.fair is not None for name in task.fair.arguments or ())
+        return REDACTED if any(map(self.is_secret, names)) else key
+
+    def sentences(self, explanation: Explanation) -> list[str]:
+        """Return an explanation's sentences without a secret partition key."""
+        limit = explanation.room
+        if limit is None or not limit.key or not self.hides_keys(limit.name):
+            return explanation.sentences
+        return [text.replace(f"key {limit.key}", f"key {REDACTED}") for text in explanation.sentences]
+
+    def _may_be_secret(self, task: str, arguments: Mapping[str, Any]) -> bool:
+        """Return whether an unnamed argument may be secret, given that any named one may be missing from `arguments`."""
+        names, rest = self._parameters(task)
+        return any(self.is_secret(name) for name in (*names, rest) if name not in arguments)
+
+    def _hints(self, task: str) -> Mapping[str, tuple[Any, ...]]:
+        return _hints_of(self._tasks[task].function) if task in self._tasks else {}
+
+    def _member(self, key: str, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
+        return REDACTED if self.is_secret(key, value) else self._redact(value, hints, depth + 1)
+
+    def _redact(self, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
+        """`hints` are the types that the value may have."""
+        if not isinstance(value, dict | list):
+            return value
+        if depth > _MAX_DEPTH:
+            return TOO_DEEP
+        if isinstance(value, dict):
+            shown = {key: self._member(key, item, hints and _inner(hints, key), depth) for key, item in value.items()}
+            if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
+                shown["value"] = REDACTED
+            if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
+                shown["value"] = _NOT_SHOWN
+            return shown
+        names = [getattr(hint, "_fields", None) or getattr(hint, "__struct_fields__", ()) for hint in hints]
+        if len(value) == 2 and self._names_secret(*value):
+            names.append(("", value[0]))
+        items = []
+        for index, item in enumerate(value):
+            keys = [each[index] for each in names if index < len(each)]
+            secret = any(self.is_secret(key, item) for key in keys)
+            items.append(REDACTED if secret else self._redact(item, hints and _inner(hints, *keys), depth + 1))
+        return items
+
+    def _names_secret(self, name: object, value: object) -> bool:
+        """Return whether two values are the name and the value of a secret header."""
+        return isinstance(name, str) and bool(_HEADER_NAME.fullmatch(name)) and self.is_secret(name, value)
+
+
+def masked_json(stored: str, redacted: object) -> str:
+    """Return the redacted value as JSON, or the stored text if it is whole and hides nothing."""
+    text = json.dumps(redacted, ensure_ascii=False, separators=(",", ":"))
+    return text if isinstance(stored, Cut) or REDACTED in text or TOO_DEEP in text else stored
+
+
+def _decode(text: str, prepare: Callable[[str], str] = str) -> Any:
+    try:
+        return json.loads(prepare(closed(text) if isinstance(text, Cut) else text))
+    except RecursionError:
+        return TOO_DEEP
+    except (ValueError, TypeError):  # the raw text could contain a secret
+        return _UNREADABLE
+
+
+def _marked(text: str | None, shown: Any) -> Any:
+    """Add a marker to a list or object that was truncated."""
+    if not isinstance(text, Cut):
+        return shown
+    return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown
+
+
+def _letters(text: str) -> str:
+    return "".join(filter(str.isalnum, text.casefold()))
+
+
+def _has_word(key: str, word: str) -> bool:
+    """Return whether a word of the key ends with this one, which is given as `_letters`. `PGPASSWORD` marks no start."""
+    if word not in _letters(key):
+        return False
+    forms, seen = tuple(word + each for each in _ENDINGS), ""
+    for at, letter in enumerate(key):
+        seen = seen[-len(word) - 10 :] + _letters(letter)
+        if seen.endswith(forms) and _ends_word(letter, key[at + 1 : at + 3]):
+            return True
+    return False
+
+
+def _ends_word(last: str, following: str) -> bool:
+    """A word ends at punctuation, a digit or a new capital, and anywhere in a script without case."""
+    if last.islower():
+        return not following[:1].islower()
+    begins_word = following[:1].isupper() and following[1:].islower()
+    return not last.isupper() or begins_word or not (following[:1].islower() or following[:1].isupper())
+
+
+def _positional_names(function: Any) -> tuple[list[str], str]:
+    """Return the names of a function's positional parameters, and of its `*args`."""
+    parameters = read_signature(function).parameters.values()
+    rest = next((each.name for each in parameters if each.kind is each.VAR_POSITIONAL), "")
+    return [each.name for each in parameters if each.kind in _POSITIONAL], rest
+
+
+@lru_cache(1024)
+def _hints_of(owner: Any) -> Mapping[str, tuple[Any, ...]]:
+    """Return the types that each parameter of a function, or each field of a class, may have."""
+    try:
+        hints = get_type_hints(owner)
+    except Exception:  # noqa: BLE001  # evaluating an annotation may raise anything
+        hints = getattr(owner, "__annotations__", {})
+    return {name: _alternatives(hint) for name, hint in hints.items()}
+
+
+def _alternatives(hint: Any) -> tuple[Any, ...]:
+    hint = getattr(hint, "__value__", None) or getattr(hint, "__supertype__", hint)  # an alias or a `NewType`
+    if get_origin(hint) in (Union, UnionType, Annotated):
+        return tuple(each for part in get_args(hint) for each in _alternatives(part))
+    return (hint,)
+
+
+def _inner(hints: tuple[Any, ...], *keys: str) -> tuple[Any, ...]:
+    """Return the types that an item of a container, or a field of a class, may have."""
+    found = [each for hint in hints for part in get_args(hint) for each in _alternatives(part)]
+    found += [each for hint in hints if isinstance(hint, type) for key in keys for each in _hints_of(hint).get(key, ())]
+    return tuple(found)

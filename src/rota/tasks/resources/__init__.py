@@ -1,0 +1,1 @@
+"""Resources, and the event loop on which they are open."""

@@ -1,0 +1,171 @@
+"""`Resource`: a value that is opened and closed for a process or for each job, and that tasks ask for."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
+from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
+
+from rota._utils.lazy_modules import LazyModule
+from rota._utils.signatures import read_signature
+from rota._utils.threads import sleep
+from rota.codec.values import brief
+from rota.errors import ConfigError
+from rota.rules.options import check_queues
+from rota.tasks.declaration.origin import current_origin
+
+if TYPE_CHECKING:
+    from rota.tasks.resources import scope as resource_scope
+else:
+    resource_scope = LazyModule("rota.tasks.resources.scope")
+
+T = TypeVar("T")
+
+Per = Literal["process", "job"]
+ResourceFunction = Callable[[], AbstractAsyncContextManager[T] | AbstractContextManager[T] | AsyncIterator[T] | Iterator[T]]
+POLL_INTERVAL = 0.05
+"""Seconds between the checks of a caller that waits for resources to open or close."""
+
+
+class Resource(Generic[T]):
+    """Something that tasks use and Rota opens and closes, once in a process or for each job. Create one with `@app.resource`.
+
+    >>> from rota import Rota
+    >>> app = Rota("memory://")
+    >>> @app.resource
+    ... def prices():
+    ...     yield {"tea": 3}
+    >>> with prices.override({"tea": 0}):
+    ...     prices.get()
+    {'tea': 0}
+    """
+
+    is_transaction = False
+
+    def __init__(
+        self,
+        function: ResourceFunction[T],
+        find: Callable[[Resource[T]], T],
+        per: Per = "process",
+        queues: Sequence[str] | None = None,
+    ) -> None:
+        if per not in get_args(Per):
+            raise ConfigError(f"per={brief(per)}: pass 'job', or 'process' for a value that all jobs of a process share")
+        if per == "job" and queues is not None:
+            raise ConfigError("a resource with per='job' opens only in the jobs that ask for it: omit queues")
+        self.per = per
+        self.queues = check_queues(queues)
+        """The queues whose workers open it at their start, or `None` if every worker does."""
+        self.manager = _manager_factory(function)
+        """Returns a new context manager."""
+        self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
+        """Whether the hook is a class that needs no event loop. Its constructor may block."""
+        self.is_sync = self.is_sync_class or inspect.isgeneratorfunction(inspect.unwrap(function))
+        """Whether the hook is known to need no event loop. A plain function may return either kind of context manager."""
+        self.overrides: list[T] = []
+        self.find = find
+        self.opening: Callable[..., Iterable[None]] | None = None
+        """`Runtime.opening` of the latest app that has this resource, if it has `queues`."""
+        self.origin = current_origin()
+        named: Any = getattr(function, "func", function)  # of a partial
+        named = named if hasattr(named, "__qualname__") else type(named)
+        self.module: str = "__main__" if named.__module__ == "__mp_main__" else named.__module__
+        self.name = f"{self.module}.{named.__qualname__}"
+        self.__doc__ = function.__doc__
+
+    def get(self) -> T:
+        """Return the value that the hook provided. A per-job resource opens at the first call, which raises its errors.
+
+        So does a resource of other queues. Raises `ResourceError` if the resource is not available here.
+        """
+        if self.overrides:
+            return self.overrides[-1]
+        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.find(self)
+        return value
+
+    async def aget(self) -> T:
+        """Async version of `get`, for a resource that may open at this call: one that is per job, or that has `queues`."""
+        if self.opening is not None and not self.overrides:
+            for _ in self.opening(self, blocking=False):
+                await sleep(POLL_INTERVAL)
+        value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
+        return value
+
+    @contextmanager
+    def override(self, value: T) -> Iterator[T]:
+        """Make `get` return this value during a `with` block, in every thread of this process. For tests.
+
+        Jobs that run in the block do not open the resource.
+        """
+        self.overrides.append(value)
+        try:
+            yield value
+        finally:
+            self.overrides.pop()
+
+    def __repr__(self) -> str:
+        return f"<Resource {self.name}>"
+
+
+class Transaction(Resource[T]):
+    """A database transaction for each task run, step or call of a batch. Create one with `@app.transaction`.
+
+    `get` and `aget` open it, and return the same connection or session for the rest of that work.
+    """
+
+    is_transaction = True
+
+    def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T]) -> None:
+        super().__init__(function, find, "job")
+        self.is_elsewhere = False
+        """Whether the last one was in another database than the store."""
+        self.announced: set[bool] = set()
+        """The values of `is_elsewhere` whose guarantee this process has logged."""
+
+    if not TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> object:
+            raise AttributeError(f"a transaction has no attribute {name!r}: its get() returns the connection or session")
+
+    def __repr__(self) -> str:
+        return f"<Transaction {self.name}>"
+
+
+def _manager_factory(function: Any) -> Callable[[], Any]:
+    """Return a function that creates the hook's context manager. Raises `ConfigError` if it cannot be a resource."""
+    if not callable(function):
+        raise ConfigError(f"{brief(function)} is not a function: apply @app.resource to a function that yields the resource")
+    if inspect.iscoroutinefunction(function):
+        raise ConfigError(f"{brief(function)} never yields, which a resource requires: write `yield` instead of `return`")
+    try:
+        read_signature(function).bind()
+    except TypeError as error:
+        raise ConfigError(f"{brief(function)} must take no arguments to be a resource: {error}") from None
+    except ValueError:  # a built-in without a signature
+        pass
+    return lambda: as_context_manager(function())
+
+
+def as_context_manager(made: object) -> Any:
+    """Return a sync or async context manager for what a function has returned, which may be a generator."""
+    if inspect.isasyncgen(made):
+        return asynccontextmanager(lambda: made)()
+    if inspect.isgenerator(made):
+        return contextmanager(lambda: made)()
+    if not isinstance(made, AbstractAsyncContextManager | AbstractContextManager):
+        raise TypeError(f"it returned {type(made).__name__}, which is not a context manager: write `yield`, not `return`")
+    return made
+
+
+class ResourceDecorator(Protocol):
+    """What `@app.resource(…)` returns."""
+
+    @overload
+    def __call__(self, function: Callable[[], AbstractAsyncContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], AbstractContextManager[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], AsyncIterator[T]], /) -> Resource[T]: ...
+    @overload
+    def __call__(self, function: Callable[[], Iterator[T]], /) -> Resource[T]: ...

@@ -1,0 +1,235 @@
+"""`ResourceScope`: the per-job resources and the transaction that an attempt, a step or a hook has opened."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
+
+from rota._utils.lazy_modules import LazyModule
+from rota._utils.threads import run_to_end
+from rota.errors import ResourceError
+from rota.model.control import is_continue, is_wait
+from rota.tasks.current_job import attempt_of, running_job
+from rota.tasks.resources.work import Declared, Entered, Guess, Openable, Record, Work, too_late
+
+if TYPE_CHECKING:
+    import asyncio
+
+    from rota.tasks import transactions as open_transaction
+else:
+    open_transaction = LazyModule("rota.tasks.transactions")
+
+_selected: ContextVar[ResourceScope | None] = ContextVar("rota_resource_scope", default=None)
+
+
+class Opened(NamedTuple):
+    """A per-job resource that is not a declared transaction."""
+
+    value: Any
+    entered: Entered
+    guess: Guess
+
+
+class ResourceScope:
+    """Opens each resource at its first use, in the caller's thread and context, and closes them in reverse order.
+
+    A scope is `blocking` if synchronous code closes it. It shares the resources that are open in `outer`, but no transaction.
+    """
+
+    def __init__(self, work: Work, *, blocking: bool, outer: ResourceScope | None = None) -> None:
+        self.work = work
+        self.blocking = blocking
+        self.outer = outer
+        self.opened: dict[Openable, Opened | open_transaction.OpenTransaction] = {}
+        self.shared: set[Openable] = set()
+        """The resources of outer scopes that were asked for in this one."""
+        self.kept: frozenset[Openable] = frozenset()
+        """The resources that stay open until the last `close`, because hooks around the task have opened them."""
+        self.transaction: open_transaction.OpenTransaction | None = None
+        """The latest, which may have ended."""
+        self.record: Record | None = None
+        """What the transaction commits with. It is set when the work's function has returned."""
+        self._declared: Openable | None = None
+        """The function of the transaction that is open or opening."""
+        self._is_closed = False
+        self._lock = threading.RLock()
+        self._opening: dict[Openable, asyncio.Lock] = {}
+
+    def __enter__(self) -> None:
+        """Make resources open in this scope during the block, as for a step or a hook."""
+        self._token = _selected.set(self)
+
+    def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        if (failure := run_to_end(self._leave(error))) is not None:
+            raise failure
+
+    async def __aenter__(self) -> None:
+        self.__enter__()
+
+    async def __aexit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
+        if (failure := await self._leave(error)) is not None:
+            raise failure
+
+    def get(self, resource: Openable) -> Any:
+        with self._lock:
+            return run_to_end(self._get(resource, may_await=False))
+
+    async def aget(self, resource: Openable) -> Any:
+        from asyncio import Lock
+
+        async with self._opening.setdefault(resource, Lock()):
+            return await self._get(resource, may_await=not self.blocking)
+
+    @property
+    def in_transaction(self) -> bool:
+        return self.transaction is not None and self.transaction.is_open
+
+    def transaction_around(self) -> str | None:
+        """Return the name of the transaction function that is open in this scope or an outer one."""
+        return next((each._declared.name for each in self._outwards() if each._declared is not None), None)
+
+    def resources(self) -> dict[Openable, Opened]:
+        return {resource: each for resource, each in list(self.opened.items()) if isinstance(each, Opened)}
+
+    def enclosing(self) -> dict[Openable, Opened]:
+        """Return the resources that are open in the outer scopes, and so outlast this one."""
+        return {} if self.outer is None else self.outer.enclosing() | self.outer.resources()
+
+    def meets(self, what: str) -> None:
+        """Note an event that only a declared transaction handles, such as "an enqueue"."""
+        for scope in self._outwards():
+            for each in scope.resources().values() if scope.opened else ():
+                each.guess.meets(what)
+
+    async def close(self, error: BaseException | None, *, last: bool = True) -> BaseException | None:
+        """Close the resources, which see `error` unless it is a wait or a continuation. Return an error that they raise.
+
+        As in nested `with` blocks, that error replaces the first for the remaining resources. None can swallow an error.
+        """
+        if isinstance(error, GeneratorExit):  # the garbage collector is closing an abandoned coroutine, which cannot await
+            return None
+        self._is_closed |= last
+        commits = error is None or (not self.in_transaction and (is_wait(error) or is_continue(error)))
+        seen, failure = None if commits else error, None
+        record, self.record = self.record, None
+        while resource := next((each for each in reversed(self.opened) if last or each not in self.kept), None):
+            opened = self.opened.pop(resource)
+            try:
+                if isinstance(opened, Opened):
+                    if seen is None:
+                        seen = failure = await opened.guess.why_commit_is_void(blocking=self.blocking)
+                    await opened.entered.exit(seen, f"the resource {resource.name}")
+                else:
+                    self._declared = None
+                    await opened.close(seen, record)
+            except BaseException as raised:  # noqa: BLE001  # returned
+                seen = failure = raised
+        return failure
+
+    async def _get(self, resource: Openable, *, may_await: bool) -> Any:
+        is_transaction = resource.is_transaction
+        if (found := self.opened.get(resource)) is not None:
+            return found.value
+        if is_transaction and self.transaction is not None and self.transaction.is_ending_here(resource):
+            return self.transaction.value
+        if self._is_closed:
+            raise _too_late(resource)
+        if not is_transaction and (found := self._find_outside(resource)) is not None:
+            return found.value
+        manager = resource.manager()
+        is_async = may_await and isinstance(manager, AbstractAsyncContextManager)
+        if not (is_async or isinstance(manager, AbstractContextManager)):
+            raise self._needs_await(resource)
+        if is_transaction:
+            found = await self._open_transaction(cast(Declared, resource), manager, is_async=is_async, may_await=may_await)
+        else:
+            entered = await Entered.enter(manager, is_async=is_async)
+            found = Opened(entered.value, entered, self.work.guess(self.work.attempt, resource, entered.value))
+        self.opened[resource] = found
+        if self._is_closed:
+            await self.close(error := _too_late(resource))
+            raise error
+        return found.value
+
+    async def _open_transaction(
+        self, declared: Declared, manager: object, *, is_async: bool, may_await: bool
+    ) -> open_transaction.OpenTransaction:
+        self.work.before_transaction()
+        if self._declared is declared:
+            raise ResourceError(f"the transaction {declared.name} is still opening: ask for it before you start other threads")
+        if self._declared is not None:
+            raise ResourceError(
+                f"the transaction {declared.name} cannot open, because {self._declared.name} is open, and the two could not "
+                "commit together: use them in separate steps or tasks"
+            )
+        transaction = open_transaction.OpenTransaction(declared, self.work, blocking=self.blocking)
+        self._declared = declared
+        try:
+            await transaction.open(manager, is_async=is_async, may_await=may_await)
+        except BaseException:
+            self._declared = None
+            raise
+        self.transaction = transaction
+        return transaction
+
+    async def _leave(self, error: BaseException | None) -> BaseException | None:
+        try:
+            veto = self.work.veto() if error is None and self.opened else None
+            return await self.close(veto or error) or veto
+        finally:
+            with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
+                _selected.reset(self._token)
+
+    def _find_outside(self, resource: Openable) -> Opened | open_transaction.OpenTransaction | None:
+        scope, found = self, None
+        while (outer := scope.outer) is not None and found is None:
+            scope.shared.add(resource)
+            scope, found = outer, outer.opened.get(resource)
+        return found
+
+    def _outwards(self) -> Iterator[ResourceScope]:
+        scope: ResourceScope | None = self
+        while scope is not None:
+            yield scope
+            scope = scope.outer
+
+    def _needs_await(self, resource: Openable) -> ResourceError:
+        where = "make the task, step or hook an async function, and " if self.blocking else ""
+        return ResourceError(f"resource {resource.name} is async: {where}write `await ….aget()`")
+
+
+def selected_scope(owner: object) -> ResourceScope | None:
+    """Return the scope of the running step or hook. An eager job does not get that of the step which enqueued it."""
+    scope = _selected.get()
+    return scope if scope is not None and scope.work.attempt is owner else None
+
+
+def current_scope() -> ResourceScope | None:
+    """Return the scope of the running step, hook or task, if it has one."""
+    if (job := running_job()) is None:
+        return _selected.get()  # a step may run in any thread
+    attempt = attempt_of(job)
+    return selected_scope(attempt) or getattr(attempt, "resource_scope", None)
+
+
+def scope_for(resource: Openable) -> ResourceScope:
+    """Return the scope in which a resource opens here. Raises `ResourceError` outside a job."""
+    if (scope := current_scope()) is not None:
+        return scope
+    attempt: Any = None if (job := running_job()) is None else attempt_of(job)
+    if not hasattr(attempt, "resources"):
+        raise ResourceError(
+            f"resource {resource.name} opens for each job, and none is running here: use it in a task or a hook, and pass its "
+            "value to any thread that you start. To call a task directly, use `with resource.override(value):`"
+        )
+    if attempt.ended is not None:
+        raise _too_late(resource)
+    own: ResourceScope = attempt.resources()
+    return own
+
+
+def _too_late(resource: Openable) -> ResourceError:
+    return too_late(f"resource {resource.name} cannot open")

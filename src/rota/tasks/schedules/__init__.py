@@ -1,0 +1,1 @@
+"""Enqueues the runs of declared and stored schedules."""

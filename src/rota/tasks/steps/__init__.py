@@ -1,0 +1,1 @@
+"""Steps, as a task function and a caller see them."""

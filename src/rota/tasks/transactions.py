@@ -1,0 +1,329 @@
+"""`OpenTransaction`: one use of an `@app.transaction`, from the call of its function to the check that it has committed."""
+
+from __future__ import annotations
+
+import logging
+import sys
+import time
+from collections.abc import Callable
+from contextvars import ContextVar
+from enum import Enum, auto
+from typing import Any
+from weakref import WeakValueDictionary
+
+from rota._utils.clock import monotonic
+from rota._utils.threads import call_blocking
+from rota.codec import kind_and_message
+from rota.errors import ConfigError, ResourceError, RotaError, StoreUnavailable
+from rota.model.control import Abandon
+from rota.stores.transactions import adapter_for
+from rota.stores.transactions.adapter import Watch
+from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
+from rota.stores.transactions.deferred import Deferred
+from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, set_marker
+from rota.stores.transactions.turns import Turn
+from rota.tasks.app_protocol import App
+from rota.tasks.resources.runtime import run_lending_loop
+from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
+
+log = logging.getLogger("rota")
+
+_OUTAGE_SECONDS = 3600.0
+"""How long the jobs of a committed transaction are offered to an unavailable store. A retry would repeat its writes."""
+
+_ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
+"""Marks the context that ends a transaction, and goes on to the hooks. The work's other threads and tasks have older copies."""
+_users: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
+"""The open transactions, by the `id` of their connection."""
+
+
+class _State(Enum):
+    OPEN = auto()
+    ENDING = auto()
+    COMMITTED = auto()
+    FAILED = auto()
+
+
+class OpenTransaction:
+    """The transaction of one piece of work. Its coroutines never yield if that is `blocking`."""
+
+    def __init__(self, declared: Declared, work: Work, *, blocking: bool) -> None:
+        self.name = f"the transaction {declared.name}"
+        self.value: Any = None
+        self.joins = False
+        """Whether the store is in its database."""
+        self._declared = declared
+        self._work = work
+        self._blocking = blocking
+        self._state = _State.OPEN
+        self._mark = object()
+        self._store, self._test = work.attempt.transaction_store()
+        self._in_test = self._test is not None or self._store is None or self._store.url.startswith("memory:")
+        self._turn = Turn("" if self._store is None else self._store.url)
+        self._entered: Entered | None = None
+        self._connection: DeclaredConnection | None = None
+        self._marked: object = None
+        """The adapter, if the transaction began with a savepoint by which to recognize it."""
+        self._watch = Watch()
+        self._later = AfterCommit(self.name, self._watch, self._check_open)
+
+    @property
+    def is_open(self) -> bool:
+        return self._state is _State.OPEN
+
+    @property
+    def locks_store(self) -> bool:
+        """Whether it keeps every worker from writing."""
+        return self.is_open and self.joins and self._connection is not None and self._connection.system == "sqlite"
+
+    def blocks(self, app: App) -> bool:
+        return self.locks_store and self._store is not None and app.store.url == self._store.url
+
+    async def open(self, manager: object, *, is_async: bool, may_await: bool) -> None:
+        """Run the function up to its `yield`, and find out whether the store can join the transaction."""
+        try:
+            if self._takes_turns():
+                await self._turn.wait(blocking=not may_await)
+            self._entered = await Entered.enter(manager, is_async=is_async)
+            self.value = self._entered.value
+            await self._begin(is_async=is_async)
+        except BaseException as error:
+            await self.close(error, None)
+            if isinstance(error, getattr(sys.modules.get("django.core.exceptions"), "SynchronousOnlyOperation", ())):
+                raise self._needs_sync_work() from error
+            raise
+        self._declared.is_elsewhere = not self.joins
+        if not self._takes_turns():
+            self._turn.end()
+        if not self._in_test and self._declared.is_elsewhere not in self._declared.announced:
+            self._declared.announced.add(self._declared.is_elsewhere)
+            self._announce()
+
+    def connection_for(self, app: App, given: object) -> object:
+        """Return the connection for a job, message or signal of this app. `given` is the caller's choice, or `None`."""
+        if given is not None and not (given is self.value and self.is_open and self._is_for(app)):
+            return given
+        if not self.is_open:
+            has_ended = self._state is _State.FAILED or self._watch.has_ended()
+            if self._state is _State.COMMITTED or (has_ended and _ending.get() is self._mark):
+                return None
+            self._check_open()
+        return self._connection if self.joins and not app.eager else self._later
+
+    def is_ending_here(self, declared: object) -> bool:
+        """Return whether a callback asks for it just before the commit. Raises for one that asks after the commit."""
+        if self._state is not _State.ENDING or _ending.get() is not self._mark:
+            return False
+        if self._watch.has_ended():
+            raise ResourceError(f"{self.name} has ended, so a callback after its commit needs a transaction of its own")
+        return declared is self._declared
+
+    async def close(self, error: BaseException | None, record: Record | None) -> None:
+        """Write the record and let the function commit, or give it the error. Raises any other error."""
+        _ending.set(self._mark)
+        self._state = _State.ENDING
+        try:
+            if await self._end(error, record):
+                self._state = _State.COMMITTED
+                await self._after_commit(record)
+        finally:
+            self._state = _State.COMMITTED if self._state is _State.COMMITTED else _State.FAILED
+            self._watch.close()
+            self.value = self._entered = self._connection = self._marked = None  # an unclosed connection keeps its locks
+
+    def _takes_turns(self) -> bool:
+        """SQLite has one writer, and the sessions of a test that is rolled back share one connection."""
+        if self._test is not None and not self._test.has_worker:
+            return True
+        return self._store is not None and self._store.url.startswith("sqlite:") and not self._declared.is_elsewhere
+
+    async def _begin(self, *, is_async: bool) -> None:
+        if self.value is None:
+            raise ResourceError(f"{self.name} yields nothing: yield its connection or session")
+        try:
+            adapter = adapter_for(self.value)
+        except ConfigError:  # Rota can still wait for its commit
+            return
+        connection = DeclaredConnection(adapter, self.name, self._check_open)
+        if not (connection.blocking or is_async):
+            raise ResourceError(f"{self.name} yields {adapter.name}: make its function async")
+        if adapter.name == "a Django connection" and not self._blocking:
+            raise self._needs_sync_work()
+        if _users.setdefault(id(connection.native), self) is not self:
+            raise ResourceError(
+                f"{self.name} yields a connection that another job or step is using, whose commit would include these writes: "
+                "open a connection in the function, or take one from a pool"
+            )
+        self._connection = connection
+        if (watch := await connection.begin()) is None:
+            raise ResourceError(
+                f"{self.name} yields {adapter.name} that commits each statement: yield it inside a transaction, such as "
+                "`with connection.transaction():` or Django's `with atomic():`, and not from an AUTOCOMMIT engine"
+            )
+        self._watch, self._later = watch, AfterCommit(self.name, watch, self._check_open)
+        watch.before_commit = self._refuse_early_commit
+        self.joins = self._store is not None and await connection.join(self._store)
+        self._marked = adapter if await set_marker(adapter) else None
+
+    def _needs_sync_work(self) -> ResourceError:
+        return ResourceError(
+            f"{self.name} uses Django's connection, whose transactions are synchronous and belong to one thread: use it in a "
+            "task or step that is not async, and not through sync_to_async"
+        )
+
+    def _announce(self) -> None:
+        if self.joins:
+            log.info("%s is in the store's database, so its writes happen exactly once", self.name)
+            return
+        why = "is not in the store's database" if self._connection else f"yields an unsupported {type(self.value).__name__}"
+        log.warning(
+            "%s %s, so its writes happen at least once: jobs, messages and signals are stored after its commit, and a crash "
+            "before the work is recorded repeats the work",
+            self.name, why,
+        )  # fmt: skip
+
+    def _is_for(self, app: App) -> bool:
+        """Another app, such as an outbox, may have its store in this database although the job's app does not."""
+        return self.joins or app.eager or (app.lazy_store.is_open and app.store is self._store)
+
+    def _check_open(self) -> None:
+        if not (self.is_open or (self._state is _State.ENDING and _ending.get() is self._mark)):
+            raise too_late(f"nothing can be sent in {self.name}")
+
+    def _refuse_early_commit(self) -> None:
+        if self.is_open:
+            self._work.fail(
+                Abandon(
+                    f"{self.name} must commit together with the record of its task or step: remove the call of commit(), and "
+                    "commit in the transaction's function. To commit in parts, make each part a step"
+                )
+            )
+
+    async def _end(self, error: BaseException | None, record: Record | None) -> bool:
+        """Return whether the function has ended without an error."""
+        failure = None
+        try:
+            await self._before_exit(error, record)
+        except BaseException as raised:  # noqa: BLE001  # raised below
+            error = failure = raised
+        if self._connection is not None:
+            _users.pop(id(self._connection.native), None)
+        if error is not None and not self.joins:
+            self._state = _State.FAILED
+        was_open = not self._watch.has_ended()
+        try:
+            if self._entered is not None:
+                await self._entered.exit(error, self.name)
+        except Exception as raised:
+            if error is not None or self.joins:  # the record shows whether it has committed
+                raise
+            self._after_error(raised)
+        finally:
+            self._turn.end()
+        if error is not None and was_open and self._watch.has_committed():
+            problem = f"{self.name} committed in spite of the error {kind_and_message(error)}"
+            self._work.fail(Abandon(f"{problem}: commit only if its `yield` raises nothing, and not in `finally`"))
+        if failure is not None:
+            raise failure
+        return error is None
+
+    def _after_error(self, error: Exception) -> None:
+        """Go on if the function's error followed its commit, because the jobs are still to be stored. Otherwise raise it."""
+        if self._watch.has_committed():
+            log.error("%s has committed, and then raised %s", self.name, kind_and_message(error), exc_info=error)
+            return
+        if self._later.pending_callbacks() and not self._watch.is_discarded():
+            error.add_note(f"{self.name} may have committed, and nothing that was sent in it is stored: a retry must send it")
+        raise error
+
+    async def _before_exit(self, error: BaseException | None, record: Record | None) -> None:
+        if (connection := self._connection) is not None:
+            async with connection.locked():  # a branch may be in the middle of an enqueue
+                pass
+        if error is not None:
+            return
+        blocking = self._blocking or (self.joins and connection is not None and connection.blocking)
+        try:
+            self._check_intact()
+            self._later.drop_rolled_back()
+            if connection is not None:
+                await connection.flush()  # before the record, which locks the job
+                await self._check_same()
+                if not self.joins:
+                    await check_not_aborted(self.value, blocking=connection.blocking)
+            if record is not None:
+                await record.before_commit(blocking=blocking, joins=self.joins)
+                if self.joins and connection is not None and self._store is not None:
+                    await connection.execute(self._store, record.steps())
+        except Exception as raised:
+            if not is_aborted(raised):
+                raise
+            raise ResourceError(f"{self.name} cannot commit, because {Aborted.why}") from None
+
+    def _check_intact(self) -> None:
+        if self._watch.has_failed():
+            raise Aborted
+        if not self._watch.has_ended():
+            return
+        problem = f"{self.name} was {{}} before its task or step returned, but only the transaction's function may end it"
+        remedy = "remove the call of {}, or the `with` block that makes it. To undo some writes, use a savepoint"
+        if self._watch.is_discarded():
+            self._work.fail(ResourceError(f"{problem.format('rolled back')}: {remedy.format('rollback() or close()')}"))
+        # A retry would repeat the writes that are committed.
+        self._work.fail(Abandon(f"{problem.format('committed')}: {remedy.format('commit()')}"))
+
+    async def _check_same(self) -> None:
+        if self._marked is not None and not await release_marker(self._marked):
+            problem = (
+                f"{self.name} ended before its task or step returned, through a SQL statement or an error that makes the "
+                "database roll back, such as a deadlock: let such an error propagate"
+            )
+            self._work.fail(Abandon(problem) if self.joins else ResourceError(problem))  # it may have committed
+
+    async def _after_commit(self, record: Record | None) -> None:
+        is_left_open = self._watch.is_left_open()
+        if is_left_open and self.joins and self._test is not None and self._watch.transaction is not None:
+            self._test.join_transaction(self._watch.transaction)  # it was a savepoint in the test's transaction
+        is_lost = self._watch.is_discarded()
+        if self.joins and record is not None and not is_lost:
+            # The store of a test that is rolled back uses this connection, which may be tied to this thread.
+            in_place = self._blocking or (is_left_open and self._connection is not None and self._connection.blocking)
+            is_lost = not await call_blocking(record.is_stored, in_place=in_place)
+        elif is_left_open and not self._in_test:
+            is_lost = True
+        if is_lost:
+            self._state = _State.FAILED
+            self._work.fail(
+                ResourceError(
+                    f"{self.name} ended without a commit, so its writes are discarded: commit after the `yield`, or yield "
+                    "inside a block that commits, such as `with Session.begin() as session:`"
+                )
+            )
+        if calls := self._later.committed():
+            self._send(calls) if self._blocking else await run_lending_loop(lambda: self._send(calls))
+
+    def _send(self, calls: list[Callable[[], object]]) -> None:
+        """A call that the store refuses fails the job for good: a retry that finds its writes done would hide the loss."""
+        give_up_at, refusals = monotonic() + _OUTAGE_SECONDS, []
+        for call in calls:
+            try:
+                self._send_one(call, give_up_at)
+            except StoreUnavailable:
+                raise
+            except RotaError as error:
+                refusals.append(kind_and_message(error))
+        if refusals:
+            self._work.fail(Abandon(f"{self.name} has committed, but the store refused a part of what it sent: {refusals[0]}"))
+
+    def _send_one(self, call: Callable[[], object], give_up_at: float) -> None:
+        delay = 0.05
+        while True:
+            try:
+                call.run() if isinstance(call, Deferred) else call()
+                return
+            except StoreUnavailable as error:
+                if error.for_good or self._work.attempt.interrupted or monotonic() >= give_up_at:
+                    error.add_note(f"{self.name} has committed, so a retry repeats its writes")
+                    raise
+            time.sleep(delay)
+            delay = min(2 * delay, 1.0)

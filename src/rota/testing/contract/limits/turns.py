@@ -1,0 +1,150 @@
+"""Fairness keys and weighted queues take turns."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
+from rota.model import Backlog, Claimed, ClaimRequest, Completion, Edit, Released, Rotation, Succeeded, Transition
+from rota.stores.base import ExtendedStore, Store
+from rota.testing.contract.helpers import NOW, OUTCOMES, change, finish, having, put, row
+from rota.testing.contract.limits.helpers import NONE, ONE, job, join_worker, mail
+from rota.testing.limit_cases import DeclaredLimits
+
+
+class _Worker:
+    """Claims in turn, and lets each job succeed before the next claim."""
+
+    def __init__(self, store: ExtendedStore, limits: DeclaredLimits = NONE, **weights: int) -> None:
+        self._store, self._limits = store, limits
+        self.id = join_worker(store)
+        self.request = ClaimRequest(self.id, tuple(weights or ["default"]), 0, rotation=Rotation(True, weights))
+        self._ends: list[Completion] = []
+
+    def claim(self, slots: int = 1, now: Micros = NOW) -> list[Claimed]:
+        found = self._store.admit(replace(self.request, limit=slots, slots=slots), self._limits, now)
+        self._ends = [
+            Completion(each.id, each.claim, Succeeded(), places=found.places.get(each.id, ())) for each in found.claimed
+        ]
+        return found.claimed
+
+    def run(self, claims: int, slots: int = 1, every: Micros = 0, now: Micros = NOW) -> list[Claimed]:
+        ran = []
+        for number in range(claims):
+            ran += self.claim(slots, now + number * every)
+            self._store.finish(self.id, self._ends, now=now + number * every)
+        return ran
+
+
+def _put(store: Store, keys: str, **options: Any) -> None:
+    """Insert a job for each letter, which is its key. A dash is a job without a key."""
+    put(store, *(job(fair=None if key == "-" else key, **options) for key in keys))
+
+
+def _keys(jobs: Sequence[Claimed]) -> str:
+    return "".join(each.fair or "-" for each in jobs)
+
+
+class FairShare:
+    @pytest.mark.parametrize("slots", [1, 3, 20])
+    def test_keys_take_turns_oldest_first(self, store: Store, slots: int) -> None:
+        store = having(store, "backlogs")
+        _put(store, "bbbbbb")
+        _put(store, "--")
+        _put(store, "aacé")
+        ran = _Worker(store).run(-(-12 // slots), slots)
+        assert _keys(ran) == "bcé-ab-abbbb"
+        assert (own := [each.id for each in ran if each.fair == "b"]) == sorted(own)
+
+    def test_lone_key_gets_every_slot_and_a_new_key_waits_one_round(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "m" * 30)
+        worker = _Worker(store)
+        assert _keys(worker.run(1, 8)) == "m" * 8
+        _put(store, "az")
+        put(store, job())
+        assert _keys(worker.run(2, 3)) == "z-ammm"
+
+    def test_key_is_not_starved_by_older_jobs_without_one(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "-" * 10)
+        _put(store, "aa")
+        assert _keys(_Worker(store).run(5)) == "-a-a-"
+
+    def test_priority_decides_before_turns(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "aabbcc")
+        worker, low = _Worker(store), ""
+        for _ in range(4):
+            _put(store, "zz", priority=1)
+            ran = _keys(worker.run(1, 3))
+            assert ran[:2] == "zz"
+            low += ran[2]
+        assert low == "abca"
+
+    def test_keys_take_turns_under_a_shared_concurrency_limit(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "aaaaaabb--c")
+        workers = [_Worker(store, ONE), _Worker(store, ONE)]
+        ran = _keys([each for number in range(11) for each in workers[number % 2].run(1, 4)])
+        assert (set(ran[1:5]), Counter(ran[:9])) == (set("abc-"), Counter("aaaabb--c"))
+
+    def test_keys_take_turns_under_a_shared_rate_beside_other_jobs(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "aaaaaacccdd")
+        _put(store, "b" * 30, task="other")
+        ran = _keys(_Worker(store, mail(rate="1/s")).run(8, 4, every=SECOND)).replace("b", "")
+        assert set(ran[1:4]) == set(ran[4:7]) == set("acd")
+
+    def test_turns_pass_over_tasks_that_are_left_to_other_workers(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "aaaa")
+        _put(store, "bb", task="foreign")
+        _put(store, "cc")
+        worker = _Worker(store)
+        worker.request = replace(worker.request, skip_tasks={"default": ("foreign",)})
+        assert sorted(_keys(worker.run(4, 2))) == list("aaaacc")
+
+    def test_job_keeps_its_key_until_a_debounce_replaces_it(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        [first] = put(store, job(fair="a", key="k", key_waiting=True, replace=True))
+        put(store, job(fair="b", key="k", key_waiting=True, replace=True, delay=SECOND))
+        worker, now = _Worker(store), NOW
+        for outcome in (OUTCOMES["again"], OUTCOMES["snoozed"], Released("it may wait"), OUTCOMES["failed"]):
+            store.promote(10, now := now + 3600 * SECOND)
+            assert [backlog.key for backlog in store.backlogs("default", 9)] == ["b"]
+            [claimed] = worker.claim(now=now)
+            assert (claimed.fair, store.backlogs("default", 9)) == ("b", [])
+            finish(store, worker.id, claimed, outcome, now)
+        assert row(store, first.id).fair == "b"
+        change(store, Transition.RETRY, first.id, now)
+        store.edit(Edit(queue="other", priority=3), [first.id], now)
+        assert (store.backlogs("default", 9), store.backlogs("other", 9)) == ([], [Backlog("b", 1, now)])
+        change(store, Transition.CANCEL, first.id, now)
+        assert store.backlogs("other", 9) == []
+
+    def test_backlogs_count_queued_and_held_jobs(self, store: Store) -> None:
+        store = having(store, "backlogs")
+        _put(store, "abbb-")
+        assert _keys(_Worker(store, ONE).claim(4)) == "a"
+        _put(store, "bccd", priority=1)
+        _put(store, "dd", delay=SECOND)
+        assert store.backlogs("default", 2) == [Backlog("b", 4, NOW), Backlog("c", 2, NOW)]
+
+    def test_worker_keeps_its_excluded_queues(self, store: Store) -> None:
+        join_worker(having(store, "backlogs"), excluded=["video"])
+        [worker] = store.workers()
+        assert (worker.serves("video"), worker.serves("mail")) == (False, True)
+
+    @pytest.mark.parametrize("slots", [1, 3, 20])
+    def test_queues_take_turns_by_weight_within_a_priority(self, store: Store, slots: int) -> None:
+        store = having(store, "backlogs")
+        _put(store, "rrrr", queue="reports")
+        _put(store, "aaaabbb", queue="mail")
+        _put(store, "u", queue="urgent", priority=1)
+        assert _keys(_Worker(store, reports=1, mail=3, urgent=1).run(-(-12 // slots), slots)) == "uabarbabrarr"

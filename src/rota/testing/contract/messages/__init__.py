@@ -1,0 +1,1 @@
+"""The contract of messages and signals."""

@@ -1,0 +1,223 @@
+"""Tests that a store under a transfer lock rejects every write with an error that explains why."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from threading import Event
+
+import pytest
+from msgspec.structs import replace
+
+from rota.errors import StoreError, StoreSealed
+from rota.model import ClaimRequest, Completion, Edit, ExportedJob, Filter, State, Succeeded, TaskRow, TransferLock, Transition
+from rota.rules.limits.sizes import read_size
+from rota.stores.base import Store
+from rota.testing.contract.channel_helpers import next_result, open_channel
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, ids, job_in, join, new, put, queued, running
+from rota.testing.contract.limits.helpers import admit, mail
+from rota.testing.contract.races import concurrently
+
+OUTGOING = TransferLock("a move", "sqlite:////there.db", "postgresql://here/shop", NOW, leaving=True)
+INCOMING = TransferLock("a move", "sqlite:////there.db", "postgresql://here/shop", NOW, leaving=False)
+
+
+def dumped(store: Store, limit: int = 1_000) -> list[ExportedJob]:
+    """Export every job of the store, page by page."""
+    found: list[ExportedJob] = []
+    while page := store.dump(found[-1].job.id if found else None, limit):
+        assert len(page) <= limit
+        found += page
+    return found
+
+
+CHANGES: dict[str, Callable[[Store, str, str], object]] = {
+    "an insert": lambda store, id, worker: put(store, new()),
+    "an insert with a key": lambda store, id, worker: put(store, new(key="other")),
+    "an insert of many": lambda store, id, worker: put(store, *(new() for _ in range(300))),
+    "a claim": lambda store, id, worker: claim(store, worker),
+    "a claim under limits": lambda store, id, worker: admit(store, worker, mail(concurrency=1)),
+    "an outcome": lambda store, id, worker: store.finish(worker, [Completion(id, 1, Succeeded())], now=NOW),
+    "a cancel": lambda store, id, worker: store.change(Transition.CANCEL, [id], now=NOW),
+    "an edit": lambda store, id, worker: store.edit(Edit(priority=9), [_first_queued(store)], now=NOW),
+    "a promotion": lambda store, id, worker: store.promote(10, now=NOW + MINUTE),
+    "a join": lambda store, id, worker: join(store),
+    "a beat": lambda store, id, worker: store.beat(worker, [], now=NOW),
+    "a leave": lambda store, id, worker: store.leave(worker, now=NOW),
+    "a reaping": lambda store, id, worker: store.lost(10, now=NOW + LEASE),
+    "a pruning": lambda store, id, worker: store.prune({State.SUCCEEDED: 0}, 10, now=NOW + 1),
+    "a pause": lambda store, id, worker: store.pause("default", now=NOW),
+    "a resume": lambda store, id, worker: store.resume("paused", now=NOW),
+    "a size": lambda store, id, worker: store.set_limit("mail", read_size("3"), now=NOW),
+    "a declaration": lambda store, id, worker: store.declare([TaskRow("t", "q", 0, 1)]),
+}
+"""Every kind of write, for a store set up by `_populated`. `id` is the job that `worker` is running."""
+
+
+def _first_queued(store: Store) -> str:
+    return next(each.job.id for each in dumped(store) if each.job.state is State.QUEUED)
+
+
+def _populated(store: Store) -> tuple[str, str]:
+    """Create a worker, a pause and a job in each state. Return the ids of the running job and of the worker."""
+    worker = join(store)
+    for wanted in (State.CANCELLED, State.FAILED, State.SUCCEEDED):
+        job_in(store, wanted, worker)
+    claimed = running(store, worker)
+    job_in(store, State.SCHEDULED, worker)
+    queued(store)
+    store.pause("paused", now=NOW)
+    return claimed.id, worker
+
+
+class TransferLocks:
+    def test_an_unsealed_store_says_so(self, store: Store) -> None:
+        assert store.sealed() is None
+        assert store.unseal(OUTGOING) is False
+
+    @pytest.mark.parametrize("what", CHANGES)
+    def test_beneath_a_seal_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
+        id, worker = _populated(store)
+        before = (dumped(store), store.counts(), store.workers(), store.pauses(), store.overrides(), store.declarations())
+        store.seal(OUTGOING)
+        with pytest.raises(StoreSealed) as refused:
+            CHANGES[what](store, id, worker)
+        assert (str(refused.value), refused.value.for_good) == (OUTGOING.words, False)
+        assert before == (
+            dumped(store),
+            store.counts(),
+            store.workers(),
+            store.pauses(),
+            store.overrides(),
+            store.declarations(),
+        )
+
+    @pytest.mark.parametrize("what", CHANGES)
+    def test_all_goes_on_once_a_seal_is_lifted(self, store: Store, what: str) -> None:
+        id, worker = _populated(store)
+        store.seal(OUTGOING)
+        assert store.unseal(OUTGOING) is True
+        assert store.sealed() is None
+        CHANGES[what](store, id, worker)
+
+    def test_a_seal_is_read_as_it_was_put_on_and_warned_of(self, store: Store) -> None:
+        lock = replace(OUTGOING, source="sqlite:///it's.db", target='postgresql://h/"d" %s $1 :x \\')
+        store.seal(lock)
+        assert store.sealed() == lock
+        assert lock.words in store.vitals().warnings
+        assert "it's" not in lock.words
+        with pytest.raises(StoreSealed) as refused:
+            queued(store)
+        assert lock.target in str(refused.value)
+
+    def test_a_twin_and_a_line_are_sealed_too(self, store: Store) -> None:
+        clone = store.twin()
+        worker = join(clone)
+        queued(clone)
+        try:
+            with open_channel(clone) as channel:
+                store.seal(OUTGOING)
+                assert clone.sealed() == OUTGOING
+                with pytest.raises(StoreSealed, match="being moved"):
+                    queued(clone)
+                with pytest.raises(StoreSealed, match="being moved"):
+                    channel.post(worker, [], ClaimRequest(worker, ("default",), 1), now=NOW)
+                    next_result(channel)
+        finally:
+            clone.close()
+
+    def test_the_same_move_changes_its_seal_and_another_does_not(self, store: Store) -> None:
+        store.seal(OUTGOING)
+        done = replace(OUTGOING, done=True)
+        store.seal(done)
+        assert store.sealed() == done
+        with pytest.raises(StoreSealed, match="were moved to postgresql://here/shop") as refused:
+            queued(store)
+        assert refused.value.for_good
+        with pytest.raises(StoreError, match="were moved to"):
+            store.seal(replace(OUTGOING, id="another"))
+        assert store.unseal(replace(OUTGOING, id="another")) is False
+        assert store.sealed() == done
+
+    def test_what_is_done_seals_no_store_whose_move_was_given_up(self, store: Store) -> None:
+        done = replace(OUTGOING, done=True)
+        store.seal(OUTGOING)
+        store.unseal(OUTGOING)
+        with pytest.raises(StoreError, match="was given up meanwhile"):
+            store.seal(done)
+        assert store.sealed() is None
+        queued(store)
+        store.seal(OUTGOING)
+        store.seal(done)
+        store.seal(done)
+        assert store.sealed() == done
+
+    def test_a_run_that_takes_over_alone_may_end_the_move(self, store: Store) -> None:
+        first, second = replace(OUTGOING, run="0001 a"), replace(OUTGOING, run="0002 b")
+        with pytest.raises(StoreError, match="was given up meanwhile"):
+            store.seal(second)  # there is nothing to take over
+        store.seal(first)
+        store.seal(second)
+        for late in (first, replace(first, done=True), replace(OUTGOING, run="0002 a")):
+            with pytest.raises(StoreError, match="another `rota move` goes on"):
+                store.seal(late)
+        assert store.unseal(first) is False
+        assert store.sealed() == second
+        done = replace(second, done=True)
+        store.seal(done)
+        with pytest.raises(StoreError, match="has ended this move meanwhile"):
+            store.seal(replace(OUTGOING, run="0003 c"))
+        assert store.unseal(second) is False
+        assert store.sealed() == done
+        assert store.unseal(done) is True
+        queued(store)
+
+    def test_a_target_is_taken_over_sealed_or_not(self, store: Store) -> None:
+        store.seal(replace(INCOMING, run="0002 b"))
+        store.seal(replace(INCOMING, run="0003 c"))
+        with pytest.raises(StoreError, match="another `rota move` goes on"):
+            store.seal(replace(INCOMING, run="0002 b"))
+        assert store.unseal(replace(INCOMING, run="0002 b")) is False
+        assert store.unseal(replace(INCOMING, run="0003 c")) is True
+
+    def test_of_an_end_and_a_giving_up_at_once_one_stands(self, store: Store) -> None:
+        done = replace(OUTGOING, done=True)
+
+        def end(clone: Store) -> bool:
+            with suppress(StoreError):
+                clone.seal(done)
+                return True
+            return False
+
+        def give_up(clone: Store) -> bool:
+            return clone.unseal(OUTGOING)
+
+        for _ in range(5):
+            store.seal(OUTGOING)
+            ended, given_up = concurrently(store, [end, give_up])
+            assert ended is not given_up
+            assert store.sealed() == (done if ended else None)
+            store.unseal(done)
+
+    def test_a_sealed_store_keeps_all_that_was_let_in_before(self, store: Store) -> None:
+        locked = Event()
+
+        def enqueue(clone: Store) -> list[str]:
+            accepted: list[str] = []
+            for _ in range(10_000):
+                try:
+                    accepted += ids(put(clone, new(), new()))
+                except StoreSealed:
+                    return accepted
+            raise AssertionError("nothing was refused")
+
+        def lock(clone: Store) -> list[str]:
+            while len(clone.find(Filter(), 20)) < 20:
+                pass
+            clone.seal(OUTGOING)
+            locked.set()
+            return [each.job.id for each in dumped(clone)]
+
+        *accepted, seen = concurrently(store, [enqueue, enqueue, lock])
+        assert locked.is_set()
+        assert sorted(id for each in accepted for id in each) == seen == [each.job.id for each in dumped(store)]

@@ -1,0 +1,1 @@
+"""Claims and starts jobs under concurrency and rate limits."""

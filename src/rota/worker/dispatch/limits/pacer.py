@@ -1,0 +1,122 @@
+"""The pacer, which starts each job under a rate limit at the time that its claim reserved."""
+
+from __future__ import annotations
+
+import heapq
+import logging
+import math
+from collections.abc import Iterable, Sequence
+from itertools import count
+
+from rota._utils.clock import SECOND, monotonic
+from rota.execution.attempt import Attempt
+from rota.execution.limits.rates import Reservation
+from rota.model import Released, Reserved
+from rota.rules.limits.pacing import ClockOffset, jobs_per_slot, reservation_window, tolerance
+from rota.tasks.limits.registry import LimitRegistry
+from rota.worker import primitives
+from rota.worker.slots import Slots
+
+log = logging.getLogger("rota")
+
+_ESTIMATE_LIFETIME = 1.0
+"""Seconds for which the duration of past jobs predicts that of the next ones."""
+
+
+class Pacer:
+    """Its methods are for the dispatcher thread. A thread of its own runs while jobs wait, since the dispatcher may block."""
+
+    def __init__(self, slots: Slots, limits: LimitRegistry) -> None:
+        self._slots = slots
+        self._limits = limits
+        self._offset = ClockOffset()
+        self._changed = primitives.condition()
+        self._heap: list[tuple[float, int, Attempt]] = []
+        self._order = count()
+        self._running = False
+        self._took = 0.0
+        """The estimated duration of a job in microseconds. It rises immediately and falls gradually."""
+        self._took_at = float("-inf")
+        self._window = float("inf")
+        """How many reserved start times this worker can keep up with."""
+        self._retried = 0
+        """How many jobs have reserved another start time since `observe`, which sees only the misses that are released."""
+
+    def observe(self, ended: Iterable[Attempt]) -> None:
+        """Update the estimate of how many waiting jobs one slot can serve."""
+        now, slots = monotonic(), self._slots
+        paced = [attempt for attempt in ended if attempt.reservation is not None]
+        if durations := [attempt.took for attempt in paced if attempt.started is not None]:
+            self._took, self._took_at = max(*durations, (self._took + max(durations)) / 2), now
+        missed, self._retried = self._retried + len(paced) - len(durations), 0
+        self._window = reservation_window(self._window, len(slots.in_flight) + len(paced), len(durations), missed)
+        by_duration = jobs_per_slot(self._took) if now - self._took_at < _ESTIMATE_LIFETIME else 1
+        slots.deferred_per_slot = math.ceil(min(by_duration, self._window / slots.capacity))
+
+    def add(self, attempts: Sequence[Attempt], reserved: Reserved, sent: float) -> None:
+        """Start these attempts at their reserved times. `sent` is when the request for them began, from `monotonic`."""
+        self._offset = self._offset.after(sent, reserved.now, monotonic())
+        self.schedule(attempts, reserved)
+
+    def schedule(self, attempts: Sequence[Attempt], reserved: Reserved) -> None:
+        """Like `add`, for a reply that arrived earlier and so shows nothing about the store's clock."""
+        entries = [(self._reserve(attempt, reserved), next(self._order), attempt) for attempt in attempts]
+        self._slots.defer(attempts)
+        if entries and not self._running and max(entries)[0] <= monotonic():
+            self._slots.start_deferred(attempts)  # until they have their slots, the next claim counts several as one
+            return
+        with self._changed:
+            for entry in entries:
+                heapq.heappush(self._heap, entry)
+            self._changed.notify()
+            if self._running:
+                return
+            self._running = True
+        try:
+            primitives.thread("rota-pacer", self._serve).start()
+        except RuntimeError as error:
+            log.error("no thread can be started: %s", error)
+            self._heap, self._running = [], False
+            for attempt in attempts:
+                self._slots.end(attempt, Released("no thread could be started for it", SECOND))
+
+    def _reserve(self, attempt: Attempt, reserved: Reserved) -> float:
+        """Give the attempt its reservation, and return its local start time."""
+        job, before = attempt.job, attempt.reservation
+        if before is None:
+            partitions = self._limits.instances(job.id, job.task, job.args)
+            rates, misses = tuple((each.limit, each.key) for each in partitions if each.limit in reserved.intervals), 0
+        else:
+            rates, misses = before.rates, before.misses + 1
+            self._retried += 1
+        spans = self._limits.cost_spans(job)
+        # The offset rests on the smallest delay seen, so a late reply shows as a missed start.
+        start_at, on_time = self._offset.window(reserved.starts[job.id], 0.0)
+        own = reserved.key_intervals
+        gaps = {name: own.get((name, key)) or max(reserved.intervals[name], spans.get(name, 0)) for name, key in rates}
+        paid_until = {name: on_time + tolerance(gap, misses) for name, gap in gaps.items()}
+        if before is not None:
+            paid_until |= {name: before.paid_until[name] for name in before.kept}
+            attempt.note_paid({name: units for name, units in (attempt.paid or {}).items() if name in before.kept})
+        start_by = min(paid_until.values(), default=on_time + tolerance(0, misses))
+        paid_at = before.paid_at if before is not None and before.kept else reserved.starts[job.id]
+        attempt.reserve(Reservation(rates, start_by, misses, paid_until, paid_at=paid_at))
+        return start_at
+
+    def _serve(self) -> None:
+        while due := self._wait_for_due():
+            try:
+                self._slots.start_deferred(due)
+            except Exception:
+                log.exception("unexpected error while starting jobs under a rate limit")
+
+    def _wait_for_due(self) -> list[Attempt]:
+        """Return the next attempts once their time has come. If none is waiting, return none: the thread must then end."""
+        with self._changed:
+            while self._heap and (wait := self._heap[0][0] - monotonic()) > 0:
+                self._changed.wait(wait)
+            now, due = monotonic(), []
+            while self._heap and self._heap[0][0] <= now:
+                due.append(heapq.heappop(self._heap)[2])
+            self._running = bool(due)
+            return due

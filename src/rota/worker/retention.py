@@ -1,0 +1,88 @@
+"""The pruner thread, which deletes finished jobs past their retention. It uses no slot and never delays a heartbeat."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from typing import Any
+
+from rota._utils.clock import Micros, monotonic
+from rota.admin import retention
+from rota.codec import message_of
+from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
+from rota.model import State
+from rota.model.states import Fault
+from rota.rules import retention as pruning
+from rota.stores.base import Store
+from rota.tasks.declaration.stored import settle_retentions
+from rota.tasks.task import Task
+from rota.worker import primitives
+from rota.worker.fault_report import FaultReport
+
+log = logging.getLogger("rota")
+_STOP_TIMEOUT = 3.0
+"""Seconds that a stop waits for the current batch."""
+
+
+class Pruner:
+    """Prunes on a timer, one batch after another until no job is past its retention."""
+
+    def __init__(
+        self,
+        store: Store,
+        ages: Mapping[State, Micros],
+        now: Callable[[], Micros | None],
+        trouble: FaultReport,
+        tasks: Sequence[Task[..., Any, Any]] = (),
+    ) -> None:
+        self._store = store
+        self._ages = ages
+        self._tasks = tasks
+        self._now = now
+        self._trouble = trouble
+        self._batch = pruning.MIN_BATCH
+        self._stopping = primitives.event()
+        self._thread = primitives.thread("rota-pruner", self._serve)
+
+    def start(self) -> None:
+        self._thread.start()
+
+    def stop(self) -> None:
+        self._stopping.set()
+        if self._thread.is_alive():
+            self._thread.join(_STOP_TIMEOUT)
+
+    def _serve(self) -> None:
+        wait = min(map(pruning.interval, (self._ages, *(task.retention for task in self._tasks))))
+        failure = None
+        while not self._stopping.wait(wait):
+            wait = pruning.interval(self._ages)
+            try:
+                wait = self._prune()
+                failure = None
+                self._trouble.withdraw()
+            except (StoreUnavailable, SchemaMismatch) as error:  # the heartbeat reports these
+                log.debug("finished jobs could not be pruned: %s", error)
+            except Exception as error:
+                if repr(error) != failure:  # once, until pruning has worked again
+                    log.exception("unexpected error while pruning finished jobs; retrying every %g s", pruning.MAX_INTERVAL)
+                failure = repr(error)
+                wait = pruning.MAX_INTERVAL
+                with suppress(RotaError):
+                    self._trouble.renew(Fault.CANNOT_PRUNE, message_of(error))
+        with suppress(RotaError):
+            self._trouble.withdraw()
+
+    def _prune(self) -> float:
+        """Delete one batch, and return the seconds to wait before the next."""
+        began = monotonic()
+        own = settle_retentions(self._store, self._tasks, self._now())
+        ages = pruning.with_own_states(pruning.retention(self._ages), own.values())
+        deleted = retention.prune(self._store, ages, self._batch, self._now(), own)
+        took = monotonic() - began
+        if sum(deleted.values()) < self._batch:
+            self._batch = pruning.MIN_BATCH
+            return min(pruning.rest(each, took) for each in (self._ages, *own.values()))
+        self._batch = pruning.next_batch(self._batch, took)
+        return pruning.pause(took)

@@ -1,0 +1,28 @@
+"""How failures count that only the history has."""
+
+import pytest
+
+from rota._utils.clock import SECOND
+from rota.admin.health.problems.failures import SPANS, Period, TaskHealth, Usual, failing_task, is_outage
+from rota.model import Activity
+from rota.model.queries import FailedJob
+from rota.rules.history.streaks import MAX_FAILURES, Streak
+
+NOW = 1_900_000_000 * SECOND
+
+
+def health(activity, failed=(), **fields):
+    return TaskHealth("pay", failed, (), NOW, [Period(NOW - span, {"pay": activity}) for span in SPANS], **fields)
+
+
+@pytest.mark.parametrize(("listed", "outage"), [(MAX_FAILURES, True), (MAX_FAILURES - 1, False)])
+def test_a_busy_task_has_more_failures_than_its_streak_lists(listed, outage):
+    failed = [FailedJob(str(number), "pay", "default", NOW - SECOND, "OSError", "") for number in range(listed)]
+    streak = Streak("pay", "default", 0, NOW, NOW)
+    assert is_outage(health(Activity(succeeded=600, failed=400), failed, streak=streak), Usual()) is outage
+
+
+@pytest.mark.parametrize(("polls", "warns"), [(False, True), (True, False)])
+def test_retries_without_any_success_are_a_warning_unless_the_jobs_poll(polls, warns):
+    problem = failing_task(health(Activity(retried=5), is_polling=polls), Usual(), NOW)
+    assert (problem is not None) is warns

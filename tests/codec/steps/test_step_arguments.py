@@ -1,0 +1,155 @@
+"""The digest of a step's arguments: what changes it, what does not, and how those of 0.2.0 are compared."""
+
+import math
+from dataclasses import dataclass, field, make_dataclass
+from datetime import UTC, date, datetime, timedelta, timezone
+from decimal import Decimal
+from enum import Enum
+from functools import partial
+from uuid import UUID
+
+import attrs
+import msgspec
+import pydantic
+import pytest
+
+from rota.codec.previews import Cut, cut
+from rota.codec.steps.arguments import StepArguments, split_digest, with_digest
+
+NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
+Color = Enum("Color", ["RED", "BLUE"])
+
+
+@dataclass
+class Order:
+    amount: int
+    trace: str = field(default="", compare=False)
+
+
+class Packed(msgspec.Struct):
+    amount: int
+
+
+class Model(pydantic.BaseModel):
+    amount: int
+
+
+@attrs.define
+class Slotted:
+    amount: int
+
+
+def digest(*args, **kwargs):
+    return StepArguments(print, args, kwargs).digest
+
+
+def test_the_digest_that_stores_hold_never_changes():
+    values = [None, True, -7, 0.1, Decimal("1.50"), "é\ud800", b"x", UUID(int=5), NOON, NOON.date(), timedelta(1), Color.RED]
+    arguments = StepArguments(print, [values, {"a", "b", "c", "d"}, {"z": Order(1), 2: object()}], {"to": "ann"})
+    assert arguments.digest == "2360fb1202688760378828b7f22ee25e"
+    assert [arguments.match(old) for old in (13518698, 13518699)] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("one", "other"),
+    [
+        (100, 900),
+        (1, "1"),
+        (1, 240),
+        (Decimal("19.99"), Decimal("22.38")),
+        (0.1, Decimal("0.1")),
+        (2, 5),
+        (10, 0.5),
+        (Decimal("1e999999999999999999"), Decimal("1e999999999999999761")),
+        pytest.param(10**5000, 10**5000 + 239, id="long"),
+        ("a", "\0a"),
+        ("a", b"a"),
+        (["a,b"], ["a", "b"]),
+        (timedelta.max, timedelta.max - timedelta.resolution),
+        (Decimal("0.10"), Decimal("-0.10")),
+        (math.inf, math.nan),
+        (["ann", "bob"], ["bob", "ann"]),
+        ({"a": 1, "b": 2}, {"a": 2, "b": 1}),
+        ([object(), 1], [object(), 2]),
+        (date(2030, 1, 1), date(2030, 1, 2)),
+        (Color.RED, Color.BLUE),
+        *((kind(amount=1), kind(amount=9)) for kind in (Order, Packed, Model, Slotted)),
+    ],
+)
+def test_other_values_have_another_digest(one, other):
+    assert digest(one) != digest(other)
+    assert digest(x=one) != digest(x=other)
+    assert StepArguments(partial(print, one), (), {}).digest != StepArguments(partial(print, other), (), {}).digest
+
+
+@pytest.mark.parametrize(
+    ("one", "other"),
+    [
+        (2.5, Decimal("2.50")),
+        (-0.0, Decimal("0e999999999999999999")),
+        (-1250, Decimal("-1.25e3")),
+        (2.0**-20, Decimal("9.5367431640625e-7")),
+        (-math.inf, Decimal("-inf")),
+        pytest.param(10**5000, Decimal("1e5000"), id="long"),
+        (UUID(int=5), str(UUID(int=5))),
+        ((1, 2), [1, 2]),
+        ({"a": 1, "b": 2}, {"b": 2, "a": 1}),
+        (NOON, NOON.astimezone(timezone(timedelta(hours=2)))),
+        (Order(1, "a"), Order(1, "b")),
+        (Order(1), make_dataclass("Order", [("amount", int), ("currency", str, "EUR")])(1)),
+        (pydantic.SecretStr("1234"), pydantic.SecretStr("9999")),
+        ({"pin": pydantic.SecretBytes(b"1234")}, {"pin": pydantic.SecretBytes(b"9999")}),
+    ],
+)
+def test_equal_and_opaque_values_have_the_same(one, other):
+    assert digest(one) == digest(other)
+
+
+def test_what_cannot_be_compared_is_left_untouched():
+    class Lazy:
+        def __getattribute__(self, name):
+            pytest.fail(f"{name} was read")
+
+    class Row(Order):
+        amount = property(lambda self: pytest.fail("a query ran"), lambda self, value: None)
+
+    numbers, loop = iter([1, 2]), []
+    loop += [loop, loop]
+    assert digest(numbers, Lazy(), Row(1), loop, list(range(20_000))) == digest(*[object()] * 5)
+    assert list(numbers) == [1, 2]
+
+
+def test_no_two_amounts_share_a_digest():
+    amounts = [Decimal(cents).scaleb(-2) for cents in range(-2_000, 2_000)]
+    assert len(set(map(digest, amounts))) == len(amounts)
+
+
+def test_a_keyword_cannot_pass_for_two():
+    assert digest(a=None, b=None) != digest(**{"a=None,b": None})
+    assert digest(a=None, b=None) != digest(**{"61=None,62": None})
+
+
+def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_call():
+    values = [1]
+    arguments = StepArguments(print, [values], {})
+    assert not arguments.match(0)
+    values.append(2)
+    assert arguments.match(0)
+    assert not arguments.match(digest(values))
+
+
+@pytest.mark.parametrize("saved", ["00" * 16, "ff" * 16])
+def test_a_value_with_a_digest_is_the_same_json(saved):
+    text = with_digest("[1]", saved)
+    assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
+    assert "\n" not in text  # 0.2.0 would take what follows for a digest of its own
+
+
+def test_a_preview_that_ends_in_the_digest_has_the_whole_value():
+    text = with_digest("[1,2]", "0f" * 16)
+    previews = [split_digest(cut(text, length))[0] for length in (3, 6, 100)]
+    assert [(each, isinstance(each, Cut)) for each in previews] == [("[1,", True), ("[1,2]", False), ("[1,2]", False)]
+
+
+def test_a_value_of_0_2_0_keeps_its_digest():
+    assert split_digest("[1]\n" + " " * 21 + "\t \t") == ("[1]", 5)

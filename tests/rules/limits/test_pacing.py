@@ -1,0 +1,48 @@
+"""A reserved start time is converted to local time so that a job is never early, and a stall is noticed."""
+
+import pytest
+
+from rota._utils.clock import SECOND
+from rota.rules.limits.pacing import ClockOffset, RecordWaits
+
+KNOWN = ClockOffset().after(sent=100.0, store_now=5 * SECOND, received=100.002)
+
+
+def test_a_job_starts_no_earlier_than_the_store_may_have_meant() -> None:
+    assert KNOWN.window(6 * SECOND, 0.02) == pytest.approx((101.002, 101.022))
+
+
+def test_a_stall_before_the_reply_does_not_postpone_the_start_times() -> None:
+    _, start_by = KNOWN.after(101.0, 6 * SECOND, 101.3).window(6 * SECOND, 0.02)
+    assert start_by < 101.03
+
+
+def test_a_long_stall_before_the_first_reply_makes_its_jobs_late() -> None:
+    start_at, start_by = ClockOffset().after(100.0, 5 * SECOND, 103.0).window(5 * SECOND, 0.02)
+    assert start_by < start_at
+
+
+@pytest.mark.parametrize("step", [-3600, 3600])
+def test_the_offset_follows_a_store_clock_that_was_set(step: int) -> None:
+    now = (6 + step) * SECOND
+    assert KNOWN.after(101.0, now, 101.002).window(now, 0.02) == pytest.approx((101.002, 101.022))
+
+
+def test_the_usual_wait_for_a_record_is_tolerated() -> None:
+    assert RecordWaits().after(0.0, 0.25).after(1.0, 1.25).tolerance == 0.5
+
+
+def test_a_stall_is_not_tolerated_however_many_jobs_it_delays() -> None:
+    waits = RecordWaits()
+    for began in range(8):
+        waits = waits.after(began, 10.0)
+    assert waits.tolerance == 0
+
+
+def test_old_bounds_widen_by_the_drift_of_the_clocks() -> None:
+    later = KNOWN.after(sent=199.0, store_now=105 * SECOND, received=201.002)
+    assert (later.low, later.high) == pytest.approx((95 - 0.101, 95.002 + 0.101), abs=1e-5)
+
+
+def test_waits_that_follow_each_other_count_by_their_length() -> None:
+    assert RecordWaits().after(4.0, 4.25).after(4.25, 4.75).waits == (0.0, 0.25, 0.5)
