@@ -47,6 +47,7 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.options": ("rota.rules.options",),
     "rota.queues": ("rota.admin.queues",),
     "rota.rules.admission": ("rota.rules.limits.admission",),
+    "rota.rules.cron": ("rota.rules.schedules.cron",),
     "rota.rules.health": ("rota.admin.health.problems.kinds",),
     "rota.rules.limit_status": ("rota.rules.limits.status",),
     "rota.rules.instances": ("rota.rules.limits.partitions",),
@@ -55,10 +56,10 @@ MOVED_MODULES: dict[str, tuple[str, ...]] = {
     "rota.rules.sizes": ("rota.rules.limits.sizes",),
     "rota.schedules": ("rota.admin.schedules",),
     "rota.signals": ("rota.model.control",),
-    **{
-        f"rota.stores.base.{name}": ("rota.stores.base.extended",)
-        for name in ("contention", "history", "options", "queries", "workflows")
-    },
+    "rota.stores.base.contention": ("rota.stores.base.extended",),
+    "rota.stores.base.options": ("rota.stores.base.extended",),
+    "rota.stores.base.queries": ("rota.stores.base.search",),
+    "rota.stores.base.workflows": ("rota.stores.base.dependencies",),
     "rota.stores.database": ("rota.stores.base.dialect", "rota.stores.sql.database"),
     "rota.stores.foreign": ("rota.stores.base.dialect",),
     "rota.task": ("rota.tasks.task", "rota.tasks.named_task"),
@@ -179,7 +180,16 @@ _ENQUEUER_METHODS = {
 RENAMED_MEMBERS: dict[type, dict[str, str]] = {
     Client: _ENQUEUER_METHODS,
     Enqueuer: _ENQUEUER_METHODS,
-    Rota: {"carried": "propagator", "holding": "lazy_store", "limiting": "limit_registry", "timetable": "schedule_registry"},
+    Rota: {
+        **{name: f"_{name}" for name in ("hooks", "including_modules", "lazy_store", "limit_registry", "propagator")},
+        **{name: f"_{name}" for name in ("runtime", "schedule_registry", "settings", "task_defaults")},
+        "athere": "astore_exists",
+        "carried": "_propagator",
+        "holding": "_lazy_store",
+        "limiting": "_limit_registry",
+        "there": "store_exists",
+        "timetable": "_schedule_registry",
+    },
     Task: {"desk": "client"},
     Wakeup: {"ring": "notify"},
     WorkerRow: {"fallen": "crashed"},
@@ -198,6 +208,12 @@ def install() -> None:
     for cls, members in RENAMED_MEMBERS.items():
         for old, new in members.items():
             setattr(cls, old, vars(cls).get(new) or _attribute_alias(new))
+    Rota.__dir__ = _current_names  # type: ignore[method-assign,assignment]
+
+
+def _current_names(app: Rota) -> list[str]:
+    """Keep the old names out of a shell's completion."""
+    return [name for name in object.__dir__(app) if name not in RENAMED_MEMBERS[Rota]]
 
 
 def _attribute_alias(name: str) -> property:

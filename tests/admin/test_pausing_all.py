@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
-from msgspec.structs import replace
 
 from rota import Rota
 from rota.metrics import Collector
-from rota.testing.contract.helpers import worker_row
 from support.app_helpers import states
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -59,12 +57,10 @@ def test_a_pause_of_the_name_that_an_earlier_release_stored_still_has_no_effect(
     assert (len(app.drain()), app.resume("*"), app.store.pauses()) == (1, True, [])
 
 
-def test_the_app_warns_of_unknown_names_and_of_older_workers(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_the_app_warns_of_unknown_names(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     task = app.task(lambda: None, name="send", queue="mail")
-    app.store.join(replace(worker_row(), name="new", version="99", takes_requests=True))
     app.pause("mail"), app.pause_task(task), app.pause("*")
     assert caplog.messages == []
-    app.store.join(replace(worker_row(), name="old", version="0.3.0"))
     app.pause("mial"), app.pause_task("sends"), app.pause_task("*"), app.pause("*")
-    expected = ("known queues: mail", "did you mean", "pause the queue '*'", "worker old will go on claiming jobs")
-    assert [part in message for part, message in zip(expected, caplog.messages, strict=True)] == [True] * 4
+    expected = ("known queues: mail", "did you mean", "pause the queue '*'")
+    assert [part in message for part, message in zip(expected, caplog.messages, strict=True)] == [True] * 3

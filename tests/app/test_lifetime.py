@@ -91,7 +91,7 @@ async def use(number):
 
 asyncio.run(use(0))
 app._client.batcher._lock.acquire()  # as if another thread were at it just now
-app.lazy_store._opening.acquire()
+app._lazy_store._opening.acquire()
 child = os.fork()
 if not child:
     try:
@@ -105,7 +105,7 @@ if not child:
         print(repr(error), flush=True)
         os._exit(1)
 app._client.batcher._lock.release()
-app.lazy_store._opening.release()
+app._lazy_store._opening.release()
 assert os.waitpid(child, 0)[1] == 0
 asyncio.run(use(4))
 assert len(app.jobs()) == 5

@@ -53,7 +53,7 @@ def test_the_program_ends(tmp_path, arguments, status):
 
 LATE_PROGRAM = """
 import os, signal, threading, time
-from rota._utils.os_signals import exit_cleanly
+from rota._utils.os_signals import unwind
 
 class Garbage:
     def __del__(self):
@@ -65,7 +65,7 @@ def miss_the_main_thread(_pid, number, kill=os.kill):
     signal.pthread_kill(threading.get_ident(), number)
 
 os.kill = miss_the_main_thread
-signal.signal(signal.SIGTERM, exit_cleanly)
+signal.signal(signal.SIGTERM, lambda number, _: unwind(SystemExit(0), number))
 try:
     Garbage()
     time.sleep(3600)

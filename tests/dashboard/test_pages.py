@@ -216,7 +216,7 @@ class Recording:
 def recorded(app: Rota, required_only: bool = False) -> Recording:
     store = Recording(open_store(app.url), required_only)
     app.close()
-    app.lazy_store = LazyStore(app.url, {}, lambda: store)
+    app._lazy_store = LazyStore(app.url, {}, lambda: store)
     return store
 
 

@@ -32,7 +32,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     )
     assert output.count("Migrated Rota's tables") == 1
     with Rota(shared_url) as app:
-        assert app.there()
+        assert app.store_exists()
 
 
 @pytest.mark.parametrize("store_url", ["redis"], indirect=True)

@@ -197,14 +197,14 @@ def test_an_isolated_task_function_is_wrapped_in_its_own_process(caplog: pytest.
 def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reported(caplog: pytest.LogCaptureFixture) -> None:
     def nested(job: CurrentJob) -> None: ...
 
-    before = hooked.app.hooks._all.copy()
+    before = hooked.app._hooks._all.copy()
     hooked.app.on_start(nested)
     try:
         with hooked.app as app:
             hooked.plain.enqueue()
             assert str(app.run_one()) == "ran execution.hooked.plain"
     finally:
-        hooked.app.hooks._all[:] = before
+        hooked.app._hooks._all[:] = before
     assert "is not called for isolated task execution.hooked.plain" in caplog.text
     assert hooked_around.outer in [hook.function for hook in before]
 

@@ -110,8 +110,8 @@ def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url:
                 app.named("build").enqueue_many([(tenant,) for tenant in tenants for _ in range(2)])
                 row = WorkerRow(new_id(), "w", "h", 1, ["default"], ["build"], 1, (60 if number % 2 else 0) * SECOND, "1")
                 app.store.join(row)
-                assert app.limit_registry is not None
-                app.store.admit(ClaimRequest(row.id, ("default",), 3, 3), app.limit_registry)
+                assert app._limit_registry is not None
+                app.store.admit(ClaimRequest(row.id, ("default",), 3, 3), app._limit_registry)
                 together.wait()
                 if number % 2:
                     app.store.leave(row.id)

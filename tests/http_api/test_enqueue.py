@@ -38,7 +38,7 @@ def serving(url="memory://", custom=False, **settings):
     with Rota(url, **settings) as app:
         if custom:
             names = REQUIRED.union(Feature.EXPIRY.value, Feature.WORKFLOWS.value, ("claim_items", "count_items"))
-            app.lazy_store = LazyStore(url, {}, lambda: CustomStore(open_store(url), names))
+            app._lazy_store = LazyStore(url, {}, lambda: CustomStore(open_store(url), names))
 
         @app.task(name="pay")
         def pay(order: int, amount: Decimal = Decimal(0)) -> None: ...

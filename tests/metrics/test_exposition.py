@@ -197,7 +197,7 @@ def test_a_store_without_optional_roles_reports_the_rest(memory, monkeypatch):
                 raise AttributeError(name)
             return getattr(real, name)
 
-    monkeypatch.setattr(memory.lazy_store, "open", RequiredOnly)
+    monkeypatch.setattr(memory._lazy_store, "open", RequiredOnly)
     scrape = Scrape(memory)
     assert (scrape("rota_up"), scrape("rota_queue_demand"), scrape.values("rota_attempts_total")) == (1, 1, [])
 

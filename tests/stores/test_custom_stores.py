@@ -45,7 +45,7 @@ def make_app(tmp_path: Path) -> Iterator[MakeApp]:
         def make(*roles: Feature) -> Rota:
             app = stack.enter_context(Rota(f"sqlite:///{tmp_path}/jobs.db"))
             names = REQUIRED.union(*(role.value for role in roles))
-            app.lazy_store = LazyStore(app.url, {}, lambda: cast("Store", CustomStore(open_store(app.url), names)))
+            app._lazy_store = LazyStore(app.url, {}, lambda: cast("Store", CustomStore(open_store(app.url), names)))
             return app
 
         yield make

@@ -16,7 +16,7 @@ from rota.model import Released, Snoozed
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.stores.base import Store
 from rota.stores.base.gates import SIGNALS
-from rota.stores.base.journal import has_links
+from rota.stores.base.steps import has_links
 from rota.stores.previews import previews
 from rota.stores.redis.client import batched
 from rota.stores.shared import stacks
@@ -50,7 +50,7 @@ def test_running_jobs_are_read_beyond_the_first_page(store: Store, monkeypatch: 
 
 
 def test_a_link_that_differs_is_noticed_on_every_page(store_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.stores.base.journal._PAGE", 2)
+    monkeypatch.setattr("rota.stores.base.steps._PAGE", 2)
     with Rota(store_url) as app:
         job = app.task(name="count")(lambda: [current_job().emit("numbers", n) for n in range(5)]).enqueue()
         app.drain()

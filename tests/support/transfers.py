@@ -147,5 +147,5 @@ def _lose(app: Rota) -> None:
     worker = WorkerRow(new_id(), "lost one", "elsewhere", 7, ["lost"], ["shop.export"], 1, SECOND, "1")
     store.insert([NewJob(new_id(), "shop.export", "lost", "{}", max_attempts=1) for _ in range(2)], now=then)
     store.join(worker, now=then)
-    assert app.limit_registry is not None
-    assert len(store.admit(ClaimRequest(worker.id, ("lost",), 2, 2), app.limit_registry, now=then).claimed) == 1
+    assert app._limit_registry is not None
+    assert len(store.admit(ClaimRequest(worker.id, ("lost",), 2, 2), app._limit_registry, now=then).claimed) == 1

@@ -15,7 +15,8 @@ import pytest
 from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import Rota, current_job
-from rota.execution.steps import blocking, run
+from rota._introspection import blocking
+from rota.execution.steps import run
 from rota.execution.steps.replay import Replay
 from rota.model.control import Suspend
 from rota.testing import Clock, drain_through, rehearse

@@ -201,7 +201,7 @@ def test_what_is_not_declared_where_the_task_function_runs_is_passed_over(store_
         for declared in ([request], []):
             with Rota(store_url if store_url != "memory://" else "memory://", context=declared) as other:
                 if store_url == "memory://":
-                    other.lazy_store._store = app.store.twin()
+                    other._lazy_store._store = app.store.twin()
                 seen = seen_by(other)
                 with setting(tenant="mine", request="mine"):
                     assert str(other.run_one()) == "ran plain"

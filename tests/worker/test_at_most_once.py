@@ -51,7 +51,7 @@ class Observed:
 
 
 def observe(app: Rota, after: Callable[[], object] | None) -> None:
-    app.lazy_store._store = Observed(app.store, after)  # type: ignore[assignment]
+    app._lazy_store._store = Observed(app.store, after)  # type: ignore[assignment]
 
 
 @pytest.fixture
@@ -123,7 +123,7 @@ def test_an_outage_that_outlasts_its_wait_does_not_repeat_it(app: Rota, monkeypa
     def order() -> None:
         current_job().step("ship", lambda: None)
 
-    app.lazy_store._store = Unreadable(app.store, lambda: None)  # type: ignore[assignment]
+    app._lazy_store._store = Unreadable(app.store, lambda: None)  # type: ignore[assignment]
     job = order.enqueue()
     app.drain()
     assert job.refresh().status is State.FAILED

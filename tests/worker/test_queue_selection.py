@@ -52,8 +52,8 @@ def test_held_jobs_of_an_undeclared_queue_keep_their_priority(app: Rota) -> None
     send.using(priority=9).enqueue("blocker")
     jobs = [send.enqueue("low") for _ in range(3)] + [send.using(queue="x", priority=5).enqueue("high") for _ in range(3)]
     other = join_worker(app.store, "send", now=None)
-    assert app.limit_registry is not None
-    found = app.store.admit(ClaimRequest(other, ("default", "x"), 10, 10), app.limit_registry)
+    assert app._limit_registry is not None
+    found = app.store.admit(ClaimRequest(other, ("default", "x"), 10, 10), app._limit_registry)
     assert (len(found.claimed), found.held) == (1, 6)
     [blocker] = found.claimed
     app.store.finish(other, [Completion(blocker.id, blocker.claim, Succeeded(), places=found.places[blocker.id])])

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
-from rota._utils.call_sites import at_caller
+from rota._introspection.call_sites import at_caller
 from rota._utils.durations import parse_duration
 from rota._utils.spellings import warn_of_time_as_delay
 from rota._utils.text import safe_repr

@@ -6,13 +6,14 @@ A child that kept the worker's SIGTERM handler would survive `Process.terminate(
 from __future__ import annotations
 
 import _thread
+import math
 import os
 import signal
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from types import FrameType
 from typing import Any, NoReturn
 
@@ -28,6 +29,7 @@ _forking = threading.local()
 _unhandled: dict[int, object] = {}
 """The signals that are being repeated, each with the token of the thread that repeats it."""
 _REPEAT_INTERVAL = 0.25
+_POLL_INTERVAL = 0.1
 
 
 def install_handler(number: int, handler: Handler) -> Any:
@@ -38,8 +40,28 @@ def install_handler(number: int, handler: Handler) -> Any:
     return previous
 
 
-def exit_cleanly(number: int, _frame: FrameType | None) -> NoReturn:
-    unwind(SystemExit(0), number)
+class Stop:
+    """Whether a signal has asked the program to stop. It takes no lock, which the interrupted code might hold."""
+
+    is_requested = False
+
+    def wait(self, seconds: float = math.inf) -> bool:
+        """Return whether the request has come in this time. It polls: a signal to another thread interrupts no sleep."""
+        until = time.monotonic() + seconds
+        while not self.is_requested and (left := until - time.monotonic()) > 0:
+            time.sleep(min(left, _POLL_INTERVAL))
+        return self.is_requested
+
+
+@contextmanager
+def stop_on_terminate() -> Iterator[Stop]:
+    """Turn SIGTERM into a request during the block, if this is the main thread."""
+    stop = Stop()
+    with ExitStack() as stack:
+        if threading.current_thread() is threading.main_thread():
+            previous = signal.signal(TERMINATE, lambda *_: setattr(stop, "is_requested", True))
+            stack.callback(signal.signal, TERMINATE, previous or signal.SIG_DFL)
+        yield stop
 
 
 def interrupt(number: int, _frame: FrameType | None) -> NoReturn:
@@ -58,7 +80,7 @@ def unwind(error: BaseException, number: int) -> NoReturn:
     def hook(unraisable: sys.UnraisableHookArgs) -> None:
         if getattr(unraisable.exc_value, "_rota_repeat", None) is hook:
             sys.unraisablehook = previous
-            _repeat(number, _REPEAT_INTERVAL)
+            _repeat(number)
         else:
             previous(unraisable)
 
@@ -67,41 +89,12 @@ def unwind(error: BaseException, number: int) -> NoReturn:
     raise error
 
 
-@contextmanager
-def postponing(number: int, seconds: float) -> Iterator[None]:
-    """Call the handler of a signal only after this block, or after `seconds`, or when the signal comes again.
-
-    The handler must call `unwind`.
-
-    Libraries do not expect an exception at any point. One inside `ThreadPoolExecutor.submit` leaves a thread that keeps the
-    process from ever exiting.
-    """
-    if threading.current_thread() is not threading.main_thread() or not callable(handler := signal.getsignal(number)):
-        yield
-        return
-    received = False
-
-    def postpone(_number: int, _frame: FrameType | None) -> None:
-        nonlocal received
-        received = True
-        signal.signal(number, handler)
-        _repeat(number, seconds)
-
-    signal.signal(number, postpone)
-    try:
-        yield
-    finally:
-        signal.signal(number, handler)
-    if received:
-        handler(number, None)
-
-
 def acknowledge(number: int) -> None:
     """Stop repeating a signal, because its handler has run."""
     _unhandled.pop(number, None)
 
 
-def _repeat(number: int, after: float) -> None:
+def _repeat(number: int) -> None:
     """Send a signal to this process until its handler acknowledges it. A handler that has replaced that one gets it once.
 
     Once is not enough: this thread often gets to run just as the main thread is about to block. A signal at that moment
@@ -111,7 +104,7 @@ def _repeat(number: int, after: float) -> None:
     _unhandled[number] = token = object()
 
     def send() -> None:
-        time.sleep(after)
+        time.sleep(_REPEAT_INTERVAL)
         while _unhandled.get(number) is token:
             if sys.platform == "win32":
                 signal.raise_signal(number)

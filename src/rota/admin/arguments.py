@@ -363,7 +363,7 @@ def _validate(app: App, job: JobRow, secrets: list[str]) -> None:
     """Decode the arguments and compute the job's limit keys, as a worker will."""
     try:
         app.tasks[job.task].signature.by_name(job.args)
-        if (limits := app.limit_registry) is not None and not slots_of(job.args):
+        if (limits := app._limit_registry) is not None and not slots_of(job.args):
             limits.partitions(job.task, job.args)
     except ArgumentsError as error:
         if any(secret[:12] in str(error) for secret in secrets):

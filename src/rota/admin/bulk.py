@@ -53,7 +53,7 @@ class BulkChange:
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
     ...     recorder = Recorder(app.store, "ada", "api", "cancel", app.now)
-    ...     bulk = BulkChange(app.store, Change(Transition.CANCEL), app.settings.kept, app.now, recorder=recorder)
+    ...     bulk = BulkChange(app.store, Change(Transition.CANCEL), app._settings.kept, app.now, recorder=recorder)
     ...     [result] = bulk.apply_to_ids([app.send("shop.greet").id])
     ...     bulk.changed, [(each.source, each.description) for each in app.audit_log()]
     (1, [('api', 'cancelled 1 job')])
@@ -251,7 +251,7 @@ def change_matching(
 
     Jobs enqueued after `began` (see `count_jobs`) are spared, and so is a job that leaves the search's states during the step.
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is
-    `app.settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of these.
+    `app._settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of these.
     `on_change` receives the changes that were made.
 
     A retry that meets a job with a sequence or a dependency must go from the oldest job, and a job that gathers must be removed
@@ -263,7 +263,7 @@ def change_matching(
     ...     jobs = [app.send("shop.greet", name) for name in ("Ada", "Grace")]
     ...     search = Search(text="Ada")
     ...     began = count_jobs(app.store, search).began
-    ...     change_matching(app.store, Transition.CANCEL, search, app.settings.kept, began=began)
+    ...     change_matching(app.store, Transition.CANCEL, search, app._settings.kept, began=began)
     BulkStep(matched=1, changed=1, scanned=2, before=None)
     """
     if not isinstance(action, Edit) and action not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):

@@ -12,7 +12,7 @@ from rota.model import JobRow
 from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
 from rota.stores.base import Store
-from rota.stores.base.extended import KeyStore
+from rota.stores.base.keys import KeyStore
 from rota.stores.fallback import extended
 
 _PAGE = 1_000

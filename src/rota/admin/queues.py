@@ -10,17 +10,16 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros, to_datetime, to_duration, to_timestamp
 from rota._utils.dataclass_view import like_dataclass
-from rota._utils.version import __version__
 from rota.admin.counts import unfinished_by_queue, unfinished_counts
-from rota.admin.workers import describe_workers
 from rota.codec.values import brief
-from rota.errors import ConfigError, NotSupported
+from rota.errors import ConfigError
 from rota.model import UNFINISHED, Filter, PauseRow, State, Unfinished, WorkerRow
 from rota.rules.options import check_name
 from rota.rules.queues.pauses import ALL_QUEUES, EVERY, describe_pause, last_resume, pause_name, paused_task, resume_command
 from rota.rules.suggestions import did_you_mean
 from rota.rules.times import time_or_duration
-from rota.stores.base import Feature, Store, supports
+from rota.stores.base import Store
+from rota.stores.fallback import refusal
 from rota.stores.previews import previews
 from rota.stores.shared.resumes import record_resume, resume_times
 from rota.tasks.app_protocol import App
@@ -153,8 +152,8 @@ def pause_task(
     store: Store, task: str, until: datetime | timedelta | float | str | None, by: str | None, now: Micros | None
 ) -> None:
     """Pause a task. Raises like `pause`, and `NotSupported` if the store's claims cannot skip a task."""
-    if not supports(store, Feature.ROLLING_DEPLOYS):
-        raise NotSupported(f"the store {store.url} cannot pause a task: pause its queue instead")
+    if error := refusal(store, "pauses of tasks", "pause its queue instead"):
+        raise error
     _pause(store, pause_name(check_name("task", task)), until, by, now)
 
 
@@ -173,9 +172,7 @@ def pause_warning(app: App, queue: str) -> str | None:
     """Return a warning if the pause of a queue may not do what was meant."""
     store = app.store
     if queue == EVERY:
-        older = _older_workers(app)
-        remedy = "workers of Rota 0.3.0 or earlier ignore the pause of all queues, so pause each queue by name"
-        return f"{describe_workers(older)} will go on claiming jobs: {remedy}" if older else None
+        return None
     known = {task.options.queue for task in app.tasks.values()} | {task.queue for task in store.declarations()}
     known.update(name for worker in store.workers() for name in worker.queues or ())
     if queue in known or previews(store).find(Filter(UNFINISHED, queue), 1):
@@ -187,9 +184,6 @@ def pause_warning(app: App, queue: str) -> str | None:
 def task_pause_warning(app: App, task: str) -> str | None:
     """Return a warning if the pause of a task may not do what was meant."""
     store = app.store
-    if older := [each for each in _older_workers(app) if task in each.tasks]:
-        names = ", ".join(sorted(each.name for each in older)[:5])
-        return f"workers with another version of Rota may ignore the pause ({names}): pause the queue to be sure"
     known = {
         *app.tasks,
         *(each.name for each in store.declarations()),
@@ -212,13 +206,6 @@ def resume_warning(app: App, queue: str) -> str | None:
 def warn(warning: str | None) -> None:
     if warning is not None:
         log.warning("%s", warning)
-
-
-def _older_workers(app: App) -> list[WorkerRow]:
-    """Return the live workers that may not know every kind of pause. One that takes requests does."""
-    now = app.now() or app.store.vitals().now
-    live = (each for each in app.store.workers() if each.lease_until > now and each.claims and not each.crashed)
-    return [each for each in live if not each.takes_requests and each.version != __version__]
 
 
 def _pause(

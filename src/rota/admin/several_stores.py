@@ -20,7 +20,7 @@ class WatchedApp(Protocol):
     @property
     def store(self) -> Store: ...
     def now(self) -> Micros | None: ...
-    def there(self) -> bool: ...
+    def store_exists(self) -> bool: ...
 
 
 _reads: WeakKeyDictionary[WatchedApp, dict[str, _Read[Any]]] = WeakKeyDictionary()
@@ -56,7 +56,7 @@ def read_each(
 
 def check_exists(app: WatchedApp) -> None:
     """Raise `StoreError` instead of creating a store that does not exist."""
-    if not app.there():
+    if not app.store_exists():
         raise StoreError("the store does not exist: check its URL, or create it with `rota migrate`")
 
 

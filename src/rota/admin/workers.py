@@ -158,5 +158,5 @@ def _why_unable(worker: WorkerRow) -> str:
     if worker.crashed:
         return "an embedded worker that has crashed takes no request until it has restarted, so ask again"
     if not worker.takes_requests:
-        return "workers of Rota 0.3.0 or earlier, run_one and drain take no requests, so send the process SIGTERM"
+        return "run_one, drain and outdated workers take no requests, so send the process SIGTERM"
     return "a shutdown cannot be undone, so start a new worker"

@@ -76,8 +76,9 @@ from rota.tasks.limits.fairness import FairKey
 from rota.tasks.limits.registry import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
 from rota.tasks.propagation import ContextPropagator
+from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.resource import Per, Resource, ResourceDecorator, Transaction
-from rota.tasks.resources.runtime import Runtime, run_lending_loop
+from rota.tasks.resources.runtime import Runtime
 from rota.tasks.schedules.registry import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.task import Task, TaskDecorator, TaskDefaults, check_function, check_isolated
@@ -168,12 +169,10 @@ class Rota:
 
     tasks: dict[str, Task[..., Any, Any]] = after_imports()
     """The declared tasks by name."""
-    limit_registry: LimitRegistry | None = after_imports()
+    _limit_registry: LimitRegistry | None = after_imports()
     """The registry of concurrency and rate limits; `None` while no task has a limit."""
-    schedule_registry: ScheduleRegistry | None = after_imports()
+    _schedule_registry: ScheduleRegistry | None = after_imports()
     """The registry of schedules; `None` while no task has a schedule."""
-    _under_test = False
-    """Whether `fresh_store` has switched the store."""
 
     @mark_explicit_none
     def __init__(
@@ -200,23 +199,23 @@ class Rota:
             option_names.check_option_names(store_options, unwrap(Rota.__init__).__kwdefaults__, task_defaults.OPTIONS)
             if "timeout" in store_options:
                 option_names.warn_of_timeout(url, "Rota(timeout=…)")
-        self.task_defaults = checked_defaults(defaults)
+        self._task_defaults = checked_defaults(defaults)
         check_flag("eager", eager)
         check_flag("history", history)
-        self.settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
+        self._settings = settings(keep_succeeded, keep_failed, keep_cancelled, max_payload, history, job_logs, strict_steps)
         self.max_payload = max_payload
         self.clock = clock
         self.eager = eager
-        self.propagator = ContextPropagator(context) if context else None
+        self._propagator = ContextPropagator(context) if context else None
         """Propagates context variables to jobs; `None` if the app declares none."""
         self._packages = Packages()
         self.tasks = {}
-        self.limit_registry = self.schedule_registry = None
-        self.hooks = Hooks()
-        self.runtime = Runtime()
-        self.including_modules: list[str] = []
+        self._limit_registry = self._schedule_registry = None
+        self._hooks = Hooks()
+        self._runtime = Runtime()
+        self._including_modules: list[str] = []
         """The modules whose import calls `include`. An isolated process that has no other way to the app imports them."""
-        self.lazy_store = LazyStore(url, store_options, accident=accident)
+        self._lazy_store = LazyStore(url, store_options, accident=accident)
         """The app's store, opened on first use."""
         self._client = Client(self)
 
@@ -317,7 +316,7 @@ class Rota:
         return declare if function is None else declare(function)
 
     def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
-        return new_task(self._client, function, given, self.task_defaults)
+        return new_task(self._client, function, given, self._task_defaults)
 
     def _own_task(self, function: Callable[..., Any], **options: Any) -> Task[..., Any, Any]:
         """Declare a task that Rota provides, such as a mailer's. It takes none of the app's defaults."""
@@ -415,7 +414,7 @@ class Rota:
         else:
             self._packages.add(tasks)
             include_package(self, tasks)
-        self.including_modules.append(current_origin().module)
+        self._including_modules.append(current_origin().module)
 
     def _register(self, task: Task[..., Any, Any]) -> None:
         with self._packages.deferred():
@@ -428,9 +427,9 @@ class Rota:
             if task.isolated:
                 check_isolated(task)
             if task.limits or (first is not None and first.limits):
-                limits = self.limit_registry or LimitRegistry()
+                limits = self._limit_registry or LimitRegistry()
                 (limits.add if first is None else limits.replace)(task)
-                self.limit_registry = limits
+                self._limit_registry = limits
             self._warn_of(task)
             self.tasks[task.name] = task
         self._announce(task, replaces=first is not None)
@@ -444,16 +443,16 @@ class Rota:
             watcher(self, declared, replaces)
 
     def _add_hook(self, hook: Hook) -> None:
-        self.hooks.append(hook)
+        self._hooks.append(hook)
 
     def _add_schedule(self, entry: Entry) -> None:
         with self._packages.deferred():
-            schedules = self.schedule_registry or ScheduleRegistry(self.hooks, self.max_payload)
+            schedules = self._schedule_registry or ScheduleRegistry(self._hooks, self.max_payload)
         schedules.append(entry)
-        self.schedule_registry = schedules
+        self._schedule_registry = schedules
 
     def _add_resource(self, resource: Resource[Any]) -> None:
-        self.runtime.add(resource)
+        self._runtime.add(resource)
         self._announce(resource)
 
     def together(self) -> Together:
@@ -656,7 +655,7 @@ class Rota:
         """
         if function is None:
             return lambda function: self.resource(function, per=per, queues=queues)
-        resource: Resource[Any] = Resource(function, self.runtime.value_of, per, queues)
+        resource: Resource[Any] = Resource(function, self._runtime.value_of, per, queues)
         if per == "process":
             self._add_resource(resource)
         return resource
@@ -696,7 +695,7 @@ class Rota:
         <State.SUCCEEDED: 'succeeded'>
         >>> app.close()
         """
-        return Transaction(function, self.runtime.value_of)
+        return Transaction(function, self._runtime.value_of)
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> Event | None:
         """Claim one due job and run it in the caller. Return the resulting `Event`, or `None` if no job is due.
@@ -736,22 +735,22 @@ class Rota:
 
     def _inline_config(self, queues: Sequence[str] | None, now: datetime | str | None) -> inline.InlineConfig:
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
-        restore = None if self.propagator is None else self.propagator.unpack
+        restore = None if self._propagator is None else self._propagator.unpack
         served = check_queues(queues)
         return inline.InlineConfig(
             self.store,
             self.tasks,
             served,
-            self.settings.kept,
+            self._settings.kept,
             clocks,
-            self.hooks,
-            self.runtime,
-            self.limit_registry,
+            self._hooks,
+            self._runtime,
+            self._limit_registry,
             restore,
-            self.schedule_registry,
-            self.settings.history,
+            self._schedule_registry,
+            self._settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
-            stored_schedules=stored_schedules.StoredSchedules(self.hooks, self.max_payload, self.tasks, self._clock_scan),
+            stored_schedules=stored_schedules.StoredSchedules(self._hooks, self.max_payload, self.tasks, self._clock_scan),
         )
 
     @cached_property
@@ -883,7 +882,7 @@ class Rota:
         ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
         found = admin.check.check(
-            self._admin_store, waits, self.now(), pause, self.schedule_registry, ignored, long_lived=long_lived
+            self._admin_store, waits, self.now(), pause, self._schedule_registry, ignored, long_lived=long_lived
         )
         if check_flag("jobs", jobs):
             found += admin.check.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks)
@@ -915,7 +914,7 @@ class Rota:
         With `wait`, this returns when they have finished, or raises `WaitTimeout` after `timeout`. It raises `RotaError` if a
         worker loses its lease or is resumed meanwhile.
 
-        Raises `ConfigError` for an unknown name. If a worker takes no requests, such as one of Rota 0.3.0, this asks the others
+        Raises `ConfigError` for an unknown name. If a worker takes no requests, such as that of `drain`, this asks the others
         and raises `NotSupported` without waiting.
 
         >>> with Rota("memory://") as app:
@@ -1013,7 +1012,7 @@ class Rota:
         A keyed limit has one partition for each key that was used recently or has a size of its own. Limits of other apps on
         the same store are included, without their declared sizes.
         """
-        return admin.limits.list_limits(self._admin_store, self.limit_registry, self.now(), idle=None)
+        return admin.limits.list_limits(self._admin_store, self._limit_registry, self.now(), idle=None)
 
     alimits = async_variant(limits)
 
@@ -1033,7 +1032,7 @@ class Rota:
         name of the last schedule as `after`.
         """
         wanted = admin.schedules.Selection(optional_task_name(task), name, search, after, limit)
-        return admin.schedules.schedules(self._admin_store, self.schedule_registry, self.now(), wanted, self.tasks)
+        return admin.schedules.schedules(self._admin_store, self._schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
 
@@ -1084,7 +1083,7 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self._admin_store
-        job = admin.schedules.extra_run(store, self.schedule_registry, task_name(task), name, self.now(), self.tasks)
+        job = admin.schedules.extra_run(store, self._schedule_registry, task_name(task), name, self.now(), self.tasks)
         return self._client.enqueue([job])[0]
 
     arun_schedule = async_variant(run_schedule)
@@ -1158,7 +1157,7 @@ class Rota:
             self._client.joined_store() or self._admin_store,
             move,
             where,
-            self.settings.kept,
+            self._settings.kept,
             self.now(),
             tell,
             self._queues(),
@@ -1187,7 +1186,7 @@ class Rota:
             self._client.joined_store() or self._admin_store,
             changes,
             where,
-            self.settings.kept,
+            self._settings.kept,
             self.now(),
             tell,
             self._queues(),
@@ -1206,7 +1205,7 @@ class Rota:
         `ConfigError` if `until` is in the past.
 
         A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
-        later. Workers of Rota 0.3.0 ignore it, and a warning names them.
+        later.
         """
         admin.queues.pause(self._admin_store, queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(self, queue))
@@ -1268,7 +1267,7 @@ class Rota:
         >>> app.close()
         """
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        admin.limits.set_size(self._admin_store, self.limit_registry, name, size, self.now(), stored)
+        admin.limits.set_size(self._admin_store, self._limit_registry, name, size, self.now(), stored)
 
     aset_limit = async_variant(set_limit)
 
@@ -1280,7 +1279,7 @@ class Rota:
         steps. That takes a few seconds per 100,000 jobs.
         """
         periods, own = admin.retention.periods(
-            self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._admin_store, self._settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )
         return admin.jobs.purge(self._admin_store, periods, self.now(), own=own)
 
@@ -1289,7 +1288,7 @@ class Rota:
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
         periods, own = admin.retention.periods(
-            self._admin_store, self.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._admin_store, self._settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )
         return admin.retention.prunable(self._admin_store, periods, self.now(), own)
 
@@ -1301,7 +1300,7 @@ class Rota:
         An app does this on first use. Call it to migrate earlier, for example during a deploy. On SQLite and Postgres,
         the call also reads all finished jobs and corrects their counts, which a partial restore can leave wrong.
         """
-        with self.lazy_store.borrow() as store:
+        with self._lazy_store.borrow() as store:
             return store.migrate()
 
     amigrate = async_variant(migrate)
@@ -1311,23 +1310,23 @@ class Rota:
 
         Raises `SchemaMismatch` if a newer Rota has upgraded the tables to a schema that this version cannot use.
         """
-        with self.lazy_store.borrow() as store:
+        with self._lazy_store.borrow() as store:
             return store.pending()
 
     apending = async_variant(pending)
 
-    def there(self) -> bool:
-        """Check that the schema exists: return whether the store has its tables. Never creates them, unlike other calls."""
-        if self.lazy_store.is_open:
+    def store_exists(self) -> bool:
+        """Return whether the store has its tables. Never creates them, unlike other calls."""
+        if self._lazy_store.is_open:
             return True
-        with self.lazy_store.borrow() as store:
+        with self._lazy_store.borrow() as store:
             return store.there()
 
-    athere = async_variant(there)
+    astore_exists = async_variant(store_exists)
 
     def schema(self) -> list[tuple[str, str]]:
         """Return the name and SQL of each migration that builds the store's tables from scratch. Does not access the store."""
-        return self.lazy_store.unopened().schema()
+        return self._lazy_store.unopened().schema()
 
     def _queues(self) -> set[str]:
         """Return the queues of the tasks that this app declares."""
@@ -1384,18 +1383,18 @@ class Rota:
     @property
     def url(self) -> str:
         """The store's URL. A new value takes effect the next time the store is opened."""
-        return self.lazy_store.url
+        return self._lazy_store.url
 
     @url.setter
     def url(self, url: str) -> None:
-        self.lazy_store.url = url
+        self._lazy_store.url = url
 
     @property
     def store(self) -> Store:
         """The open store. First access creates any missing tables. Raises `NotSupported` in eager mode, which has no store."""
         if self.eager:
             raise NotSupported("eager mode has no store: use the Job that enqueue returned, or an app without eager=True")
-        return self.lazy_store.open()
+        return self._lazy_store.open()
 
     @property
     def _admin_store(self) -> Store:
@@ -1413,9 +1412,9 @@ class Rota:
 
     def close(self) -> None:
         """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""
-        self.runtime.close()
+        self._runtime.close()
         self._client.batcher.close()
-        self.lazy_store.close()
+        self._lazy_store.close()
 
     async def aclose(self) -> None:
         await run_lending_loop(self.close)

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from rota._utils.celery_hints import hint_keywords
 from rota.app.app import Rota, TrialApp, checked_defaults, new_task
-from rota.app.includes import Includable, including_apps
+from rota.app.includes import Includable, including_apps, preferred_apps
 from rota.errors import ConfigError
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -78,17 +78,14 @@ class Blueprint(Includable):
                     self._include_in(app)
 
     def _preferred_client(self) -> Enqueuer | None:
-        """Return the client of the including app whose job is running, or else of the latest one inside `fresh_store`.
-
-        A job's enqueues stay in its app, and a test that calls the factory again does not enqueue to the real store.
-        """
+        """Return the client of the including app whose job is running, or else of the latest preferred one."""
         # `keyrefs` is a copy, because another thread may be calling a factory.
         apps = [app for reference in self._apps.keyrefs() if (app := reference()) is not None]
         if (environment := current.get()) is not None:
             for app in apps:
-                if app.runtime.resources is environment.resources:
+                if app._runtime.resources is environment.resources:
                     return app._client
-        return next((app._client for app in reversed(apps) if app._under_test), None)
+        return next((app._client for app in reversed(apps) if app in preferred_apps), None)
 
     def _update(self, app: Rota) -> None:
         for declaration in self._declarations[self._apps[app] :]:
@@ -103,8 +100,8 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
         with previous._packages.deferred():
             if previous.tasks.get(task.name) is task:
                 previous.tasks[task.name] = task._copy_for(previous._client)
-    task._apply_defaults(app.task_defaults)
-    task.client, task.hooks = app._client, app.hooks
+    task._apply_defaults(app._task_defaults)
+    task.client, task.hooks = app._client, app._hooks
     with app._packages.deferred():
         app.tasks[task.name] = task
 
@@ -114,7 +111,7 @@ class _Collector(TrialApp):
 
     def __init__(self, blueprint: Blueprint, defaults: TaskDefaults | None) -> None:
         super().__init__("memory://")
-        self.lazy_store = _NoStore("memory://", {})
+        self._lazy_store = _NoStore("memory://", {})
         self._blueprint = blueprint
         self._own_defaults = checked_defaults(defaults)
 

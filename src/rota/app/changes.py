@@ -27,7 +27,7 @@ Change = Callable[[Store, Sequence[str]], list[Changed]]
 
 def apply(client: ClientProtocol, connection: object, move: Transition, ids: Sequence[str], change: Change) -> list[Changed]:
     """Make a change in this connection's transaction. If the store is elsewhere, return what its commit is expected to do."""
-    store, adapter, ids = client.app.lazy_store.open_for_transaction(), any_adapter(connection), check_ids(ids)
+    store, adapter, ids = client.app._lazy_store.open_for_transaction(), any_adapter(connection), check_ids(ids)
     if (joined := joined_store(client, connection, ids)) is not None:
         return change(joined, ids)
     states = {job.id: State.QUEUED for each in pending_inserts(adapter) if not each.done for job in each.jobs}
@@ -44,14 +44,14 @@ def apply(client: ClientProtocol, connection: object, move: Transition, ids: Seq
 
     is_returned = False
     adapter.after_commit(deferred := DeferredCall(store, adapter, f"{move} was not made", after_commit, ids))
-    client.app.lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the change
+    client.app._lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the change
     is_returned = True
     return deferred.result or expected
 
 
 def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] | None = None) -> Store | None:
     """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit."""
-    scope, store, adapter = ConnectionScope.of(client), client.app.lazy_store.open_for_transaction(), any_adapter(connection)
+    scope, store, adapter = ConnectionScope.of(client), client.app._lazy_store.open_for_transaction(), any_adapter(connection)
     has_callbacks = hasattr(adapter, "after_commit")
     try:
         joined = store_for_changes(store, connection, None if scope is None else scope.loop)

@@ -30,7 +30,7 @@ from rota.rules.options import Options
 from rota.rules.schedules.runs import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
 from rota.stores.base import SignalStore, Store, WorkflowStore
-from rota.stores.base.extended import KeyStore
+from rota.stores.base.keys import KeyStore
 from rota.stores.base.waiter import Waiter
 from rota.stores.fallback import check_options, checked_jobs, extended, implements
 from rota.stores.shared.chunks import has_options
@@ -45,13 +45,13 @@ from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks.enqueue import HookedEnqueue
 from rota.tasks.hooks.registry import AnyHook, When, checked_hook
 from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
-from rota.tasks.resources.runtime import run_lending_loop
+from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.scope import current_scope
 from rota.tasks.schedules.registry import Entry, warn_of_misleading_step
 
 if TYPE_CHECKING:
     from rota import admin
-    from rota._utils import awaited
+    from rota._introspection import awaited
     from rota.app import changes, schedules
     from rota.app import steps as step_scopes
     from rota.app.messages import post as messages
@@ -63,7 +63,7 @@ if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer
 else:
     admin = LazyModule("rota.admin")
-    awaited = LazyModule("rota._utils.awaited")
+    awaited = LazyModule("rota._introspection.awaited")
     changes = LazyModule("rota.app.changes")
     messages = LazyModule("rota.app.messages.post")
     schedules = LazyModule("rota.app.schedules")
@@ -93,7 +93,7 @@ class Client:
     def __init__(self, app: App) -> None:
         self.app = app
         self.max_payload = app.max_payload
-        self.hooks = app.hooks
+        self.hooks = app._hooks
         self.replays_always = False
         """Set by `rota.testing.replay_after_each_step`."""
         self.batcher = AsyncBatcher(self._insert_batch, partial(self._insert_batch, again=True))
@@ -223,7 +223,7 @@ class Client:
         self, when: str | Timing, job: NewJob, *, repeated: bool = False, job_for: Callable[[Any], NewJob] | None = None
     ) -> None:
         """Declare a schedule. A `repeated` declaration is ignored if the app has it already."""
-        if not (repeated and (known := self.app.schedule_registry) is not None and known.has(job.task, when)):
+        if not (repeated and (known := self.app._schedule_registry) is not None and known.has(job.task, when)):
             self.app._add_schedule(Entry(timing_of(when), job, job_for=job_for))
 
     def save_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
@@ -238,7 +238,7 @@ class Client:
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""
-        entry = None if (registry := self.app.schedule_registry) is None else registry.entries.get((task, name))
+        entry = None if (registry := self.app._schedule_registry) is None else registry.entries.get((task, name))
         return None if entry is None else entry.cron
 
     def joined_connection(self, connection: object) -> object:
@@ -282,13 +282,13 @@ class Client:
 
     def capture_context(self, args: str) -> str | None:
         """Serialize the context variables for a job with these arguments; see `rota.tasks.propagation`."""
-        propagator = self.app.propagator
+        propagator = self.app._propagator
         return None if propagator is None else propagator.pack(len(args.encode()), self.max_payload)
 
     def restore_context(self, context: str) -> None:
         """Set a job's propagated context variables in the current context."""
-        if self.app.propagator is not None:
-            self.app.propagator.unpack(context)
+        if self.app._propagator is not None:
+            self.app._propagator.unpack(context)
 
     def finish_within(
         self, connection: object, worker: str, end: Completion, progress: str | None, items: Sequence[Link] = ()
@@ -359,7 +359,7 @@ class Client:
         keep_signals: bool = False,
     ) -> list[Changed]:
         def change(store: Store, ids: Sequence[str]) -> list[Changed]:
-            kept, now = self.app.settings.kept, self.app.now()
+            kept, now = self.app._settings.kept, self.app.now()
             changed = admin.jobs.change(
                 store, move, ids, kept, now, fresh=fresh, from_step=from_step, keep_signals=keep_signals
             )
@@ -372,7 +372,7 @@ class Client:
     def cancel_own(self, ids: Sequence[str], only: Sequence[State] = ()) -> None:
         """Cancel the jobs of a gather or a map, outside any transaction."""
         self._check_can_change()
-        admin.jobs.change(self.app.store, Transition.CANCEL, ids, self.app.settings.kept, self.app.now(), only)
+        admin.jobs.change(self.app.store, Transition.CANCEL, ids, self.app._settings.kept, self.app.now(), only)
 
     def retry_with_followers(
         self, id: str, *, fresh: bool = False, from_step: str | None = None, keep_signals: bool = False
@@ -527,7 +527,7 @@ class Client:
 
     def waiter(self, id: str) -> Waiter:
         """Does no I/O, so a coroutine may call it."""
-        return extended(self.app.store).waiter(id) if self.app.lazy_store.is_open else Waiter()
+        return extended(self.app.store).waiter(id) if self.app._lazy_store.is_open else Waiter()
 
     def parent(self, link: Link) -> Parent:
         return Parent(link, self._parent_result, self.link_store)
@@ -554,7 +554,7 @@ class Client:
         rows = self.rows([id])
         if not rows:
             raise not_found(id)
-        return admin.explain.explanation(self.app.store, self.app.limit_registry, rows[0], self.app.now(), self.app.tasks)
+        return admin.explain.explanation(self.app.store, self.app._limit_registry, rows[0], self.app.now(), self.app.tasks)
 
     def _handles(self, inserted: list[Inserted], connection: object) -> list[Job[Any]]:
         if running_job() is not None:
@@ -578,10 +578,10 @@ class Client:
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
         if connection is not None:
             return on_connection.insert(
-                connection, jobs, self.app.lazy_store.open_for_transaction, self.app.now, self.test_transactions
+                connection, jobs, self.app._lazy_store.open_for_transaction, self.app.now, self.test_transactions
             )
         store = self.app.store
-        if State.SUCCEEDED not in self.app.settings.kept:
+        if State.SUCCEEDED not in self.app._settings.kept:
             jobs = parents_together(jobs)
         return store.insert(checked_jobs(store, jobs), self.app.now())
 
@@ -609,7 +609,7 @@ class Client:
     async def _aopen_store(self) -> Store:
         return (
             lazy_store.open_for_transaction()
-            if (lazy_store := self.app.lazy_store).is_open
+            if (lazy_store := self.app._lazy_store).is_open
             else await self.in_thread(lazy_store.open_for_transaction)
         )
 

@@ -21,6 +21,18 @@ _blueprints: WeakKeyDictionary[Includable, None] = WeakKeyDictionary()
 """Oldest first, so that the tasks of a reloaded module replace their earlier versions."""
 _packages: WeakKeyDictionary[Any, set[str]] = WeakKeyDictionary()
 """The packages that each app includes by name, the latest app last."""
+preferred_apps: list[Any] = []
+"""The apps that get the jobs of a blueprint which several apps include; see `preferring`."""
+
+
+@contextmanager
+def preferring(app: Any) -> Iterator[None]:
+    """Send the jobs of the app's blueprints to it during the block, even if another app includes them later."""
+    preferred_apps.append(app)
+    try:
+        yield
+    finally:
+        preferred_apps.remove(app)
 
 
 class Includable(ABC):

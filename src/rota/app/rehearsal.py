@@ -131,7 +131,7 @@ class _Rehearsal:
         if self._hangs[task.name] >= _MAX_HANGS:
             return Finding(Verdict.UNJUDGED, f"it was not replayed, because {_MAX_HANGS} other jobs of its task hung")
         self._prepare(task)
-        context, self._attempt = copy_without(self._app.propagator or ()), attempt
+        context, self._attempt = copy_without(self._app._propagator or ()), attempt
         if self._in_caller:
             return context.run(attempt.replay, serve_thread="asgiref.sync" in sys.modules)
         thread = self._thread = self._thread or _Thread()
@@ -147,7 +147,7 @@ class _Rehearsal:
 
     def _prepare(self, task: Task[..., Any, Any]) -> None:
         if not self._replayed:
-            self._stack.enter_context(self._app.runtime.inline(lambda _: False))  # steps do not run, so they need none
+            self._stack.enter_context(self._app._runtime.inline(lambda _: False))  # steps do not run, so they need none
             self._stack.enter_context(_without_django_signal())
         if task.isolated and task.name not in self._replayed:
             log.warning("%s is isolated, but the rehearsal runs its code outside steps in this process", task.name)

@@ -79,8 +79,8 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
     task = rota._own_task(send, name=_TASK, priority=_PRIORITY)
     for name, entry in entries.items() if queue is not None else ():
         task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
-    if rota.schedule_registry is not None:
-        rota.schedule_registry.on_run = send_at_once
+    if rota._schedule_registry is not None:
+        rota._schedule_registry.on_run = send_at_once
 
 
 def _send_once(url: str, job: str, send: Callable[[], None]) -> bool:

@@ -13,7 +13,7 @@ from markupsafe import Markup, escape
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.codec.text import visible
 from rota.rules.error_groups import public_name
-from rota.stores.base.extended import DETAIL_LENGTH
+from rota.stores.base.search import DETAIL_LENGTH
 
 NO_VALUE = "\N{EN DASH}"
 MAX_JSON = DETAIL_LENGTH

@@ -167,7 +167,7 @@ class Alias:
             with (app := executor.app)._packages.deferred():
                 if app.tasks.pop(name).limits:
                     limited = [task for task in app.tasks.values() if task.limits]
-                    app.limit_registry = registry = LimitRegistry() if limited else None
+                    app._limit_registry = registry = LimitRegistry() if limited else None
                     for task in limited if registry else ():
                         registry.add(task)  # type: ignore[union-attr]
 
@@ -176,10 +176,10 @@ class Alias:
             self._project_app = ProjectApp(self.config)
         else:
             app, changed = self._project_app, Rota("", **self.config.app_options)
-            app.settings, app.task_defaults = changed.settings, self.config.app_defaults()
+            app._settings, app._task_defaults = changed._settings, self.config.app_defaults()
             app.max_payload = app._client.max_payload = changed.max_payload
             app.project_store.configure(self.config)
-            vars(app).pop("propagator", None)
+            vars(app).pop("_propagator", None)
         return self._project_app
 
     def _import_app(self, path: str) -> Rota:
@@ -197,8 +197,8 @@ class Alias:
             manage_connections(app)
             app.on_success(self._succeeded)
             app.on_failure(self._failed)
-            app.lazy_store.loader = AppLoader(self.name)
-            app._host = DjangoHost(self.config, app.lazy_store.loader)
+            app._lazy_store.loader = AppLoader(self.name)
+            app._host = DjangoHost(self.config, app._lazy_store.loader)
             app._packages.pending += (partial(_load_at_first_use, self.name),)
             app._client.load_hooks = app._packages.load
             protect(app)

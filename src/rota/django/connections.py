@@ -23,7 +23,7 @@ def manage_connections(app: Rota) -> None:
     def around_job(job: CurrentJob) -> Iterator[None] | AsyncIterator[None]:
         return _around_coroutine() if app.tasks[job.task].is_coroutine else _around_function()
 
-    app.hooks.prepend(Hook(When.AROUND, around_job, None))
+    app._hooks.prepend(Hook(When.AROUND, around_job, None))
 
 
 def _around_function() -> Iterator[None]:

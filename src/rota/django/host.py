@@ -23,7 +23,7 @@ from rota.model import Outcome
 from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.django import pending_callbacks
 from rota.tasks.events import Event
-from rota.tasks.resources.runtime import lending_loop
+from rota.tasks.resources.loans import lending_loop
 
 T = TypeVar("T")
 

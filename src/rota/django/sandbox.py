@@ -40,13 +40,13 @@ def in_test_case() -> bool:
 
 def protect(app: Rota) -> None:
     """Make the app use an in-memory store whenever a test run is active."""
-    if not isinstance(app.lazy_store, _Switch):
-        app.lazy_store = cast(LazyStore, _Switch(app.lazy_store))
+    if not isinstance(app._lazy_store, _Switch):
+        app._lazy_store = cast(LazyStore, _Switch(app._lazy_store))
 
 
 def store_in_use(app: Rota) -> LazyStore:
     """Return the store to which the app's calls go at present."""
-    return app.lazy_store.current() if isinstance(app.lazy_store, _Switch) else app.lazy_store
+    return app._lazy_store.current() if isinstance(app._lazy_store, _Switch) else app._lazy_store
 
 
 def remember_databases() -> None:

@@ -22,7 +22,7 @@ from rota.django.framework import is_task, task_backends
 from rota.django.host import run_in_test
 from rota.errors import ConfigError
 from rota.tasks.events import Event
-from rota.tasks.resources.runtime import lending_loop
+from rota.tasks.resources.loans import lending_loop
 from rota.testing.assertions.queries import pending_jobs, rows_of
 from rota.testing.stores import emptied, fresh_store
 

@@ -45,10 +45,10 @@ class ProjectApp(Rota):
         super().__init__("", **config.app_options)
         if "timeout" in config.store:
             warn_of_timeout(config.url or "", config.where("store", "timeout"))
-        self.lazy_store = self.project_store = ProjectStore(config)
+        self._lazy_store = self.project_store = ProjectStore(config)
         self._client = _ProjectClient(self, self.project_store)
-        self.task_defaults = config.app_defaults()
-        del self.propagator
+        self._task_defaults = config.app_defaults()
+        del self._propagator
 
     def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
         """A project's `defaults` may be meant for Django's tasks alone, so a plain task that they do not fit skips them."""
@@ -60,7 +60,7 @@ class ProjectApp(Rota):
             return task
 
     @cached_property
-    def propagator(self) -> ContextPropagator | None:  # type: ignore[override]
+    def _propagator(self) -> ContextPropagator | None:  # type: ignore[override]
         """Imported on first use, because the module of a context variable may itself import this app."""
         return self.project_store.config.propagator()
 
@@ -159,7 +159,7 @@ def find_job(app: Rota, config: Config, id: str, *, all_attempts: bool = False) 
     whose attempts all preceded a manual retry has none.
     """
     connection = open_transaction(config)
-    store = app.store if connection is None else app.lazy_store.open_for_transaction()
+    store = app.store if connection is None else app._lazy_store.open_for_transaction()
     for callback in pending_callbacks():
         if isinstance(callback, DeferredInsert) and not callback.done and callback.store is store:
             for job in callback.jobs:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
-from rota._utils.call_sites import CallSite
+from rota._introspection.call_sites import CallSite
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
@@ -613,7 +613,7 @@ class Attempt:
         """Whether the task has used steps, or an earlier run may have saved some. A process opens no store to find out."""
         if self.step_run is not None or self.job.claim == 1:
             return self.step_run is not None
-        return self.task.batching is None and (bool(self.task.strict_steps) or self.task.client.app.lazy_store.is_open)
+        return self.task.batching is None and (bool(self.task.strict_steps) or self.task.client.app._lazy_store.is_open)
 
     def resources(self) -> ResourceScope:
         with _attempts_lock:

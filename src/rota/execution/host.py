@@ -7,7 +7,7 @@ from typing import TypeVar
 
 from rota.execution import inline
 from rota.tasks.events import Event
-from rota.tasks.resources.runtime import run_lending_loop
+from rota.tasks.resources.loans import run_lending_loop
 
 T = TypeVar("T")
 

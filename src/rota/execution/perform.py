@@ -10,7 +10,7 @@ from functools import partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from rota._utils.call_sites import call_sites
+from rota._introspection.call_sites import call_sites
 from rota._utils.contexts import mutable, own_copies
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.memory import clear_frames

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from rota._utils.write_guard import refusal
 from rota.errors import StoreError
 from rota.execution.attempt import TIMED_OUT, Attempt
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.perform import perform
-from rota.execution.steps.rehearsal import RehearsedSteps
+from rota.execution.steps.rehearsal import Rehearsal
+from rota.execution.steps.run import Rehearsed
+from rota.execution.steps.runner import Steps
 from rota.execution.steps.unread import Unread
 from rota.model import Again, Claimed, Failed, Outcome
 from rota.model.control import Abandon, Retry, Suspend
@@ -30,7 +32,9 @@ class RehearsedAttempt(Attempt):
         super().__init__(job, _with_hooks(task, filter(_is_required, hooks)), _WORKER)
         self._omitted = next((hook for hook in hooks if not _is_required(hook) and hook.location[0] != "rota.tracing"), None)
         self._refused: str | None = None
-        self.step_run = self._rehearsed = RehearsedSteps(self, saved)
+        self._warnings: list[str] = []
+        self.step_run = self._steps = Steps(self, Rehearsed(saved, self._warnings))
+        self._rehearsed = cast(Rehearsal, self._steps.rehearsal)
 
     @property
     def has_begun(self) -> bool:
@@ -78,7 +82,7 @@ class RehearsedAttempt(Attempt):
         self._rehearsed.end()
 
     def finish_within(self, connection: object, result: object) -> None:
-        self._rehearsed.check_nothing_skipped()
+        self._steps.check_nothing_skipped()
         self._rehearsed.end()
 
     async def afinish_within(self, connection: object, result: object) -> None:
@@ -88,7 +92,7 @@ class RehearsedAttempt(Attempt):
         steps, error = self._rehearsed, None if self.raised is None else self.raised.error
         self.free_error()
         failure = outcome.failure if isinstance(outcome, Failed | Again) else None
-        if steps.retried is not None and (failure or steps.warnings):
+        if steps.retried is not None and (failure or self._warnings):
             return Finding(Verdict.UNJUDGED, f"its saved steps depend on the step {steps.retried!r}, which is to be retried")
         if failure is not None and isinstance(error, Abandon):
             return Finding(Verdict.FAILS, failure.reason)
@@ -98,16 +102,16 @@ class RehearsedAttempt(Attempt):
             raised = f"the task raised {failure.type}: {failure.message}"
             if isinstance(error, StoreError | Retry):
                 return Finding(Verdict.UNJUDGED, raised)
-            if self._omitted is not None and steps.halt is None:
+            if self._omitted is not None and self._steps.halt is None:
                 return Finding(Verdict.UNJUDGED, f"without {self._omitted}, which a rehearsal does not call, {raised}")
             return Finding(Verdict.FAILS, raised)
-        if not (steps.is_complete or (steps.warnings and error is None and steps.halt is None)):
+        if not (steps.is_complete or (self._warnings and error is None and self._steps.halt is None)):
             return Finding(
-                Verdict.UNJUDGED, f"the run ended before its last saved step: {error or steps.halt or 'it returned'}"
+                Verdict.UNJUDGED, f"the run ended before its last saved step: {error or self._steps.halt or 'it returned'}"
             )
         if (inside := self._inside_step()) is not None:
             return inside
-        warning = next(iter(steps.warnings), self._refused)
+        warning = next(iter(self._warnings), self._refused)
         return Finding(Verdict.OK) if warning is None else Finding(Verdict.WARNS, warning)
 
     def _inside_step(self) -> Finding | None:

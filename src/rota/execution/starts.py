@@ -7,13 +7,12 @@ from typing import Any, assert_never
 
 from msgspec.structs import replace
 
-from rota.errors import NotSupported
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.retry.crashes import ALONE_AFTER, losses_of
 from rota.stores.base import Store
-from rota.stores.fallback import extended, implements
+from rota.stores.fallback import extended, refusal
 from rota.tasks.task import Task
 
 
@@ -25,11 +24,9 @@ def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
         extended(store, needs="prune_tasks")
     if any(task.batching is not None for task in tasks):
         extended(store, needs="claim_items")
-    if not implements(store, "record_starts") and (name := next((task.name for task in tasks if task.at_most_once), None)):
-        raise NotSupported(
-            f"task {name} has at_most_once=True, but the store {type(store).__name__} cannot record starts: "
-            "use a built-in store, or implement `record_starts` of `rota.stores.base.ExtendedStore`"
-        )
+    name = next((task.name for task in tasks if task.at_most_once), None)
+    if name is not None and (error := refusal(store, "at_most_once", f"omit it for task {name}")):
+        raise error
 
 
 def needs_record(attempt: Attempt) -> bool:

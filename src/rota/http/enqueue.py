@@ -210,7 +210,7 @@ def _for_each(posts: list[_Post], step: Callable[[_Post], None]) -> None:
 
 def _takes_plain_json(task: AnyTask) -> bool:
     """Return whether building a job runs none of the application's code. That is unknown before the task's first job."""
-    derives = task.fair or task.batching or task._recorder or task.client.app.propagator
+    derives = task.fair or task.batching or task._recorder or task.client.app._propagator
     return not derives and task.signature._schema is not None and _are_plain(task.signature)
 
 
@@ -353,7 +353,7 @@ def _with_options(context: Context, task: AnyTask, options: CallOptions) -> Boun
 
 
 def _is_lasting(task: AnyTask, key: str | None) -> bool:
-    if key is None or task.client.app.eager or not implements(store := task.client.app.lazy_store.open(), "find_keys"):
+    if key is None or task.client.app.eager or not implements(store := task.client.app._lazy_store.open(), "find_keys"):
         return False
     return bool(extended(store).find_keys([(task.name, key)]))
 

@@ -46,7 +46,7 @@ class IdempotentRequest:
         self._app, self._task = app, task
         self.is_atomic = implements(app.store, "used_keys")
         """Whether the store writes the key with the jobs. Otherwise they need `confirm` after their insert."""
-        if not self.is_atomic and not app.settings.kept.issuperset(FINAL):
+        if not self.is_atomic and not app._settings.kept.issuperset(FINAL):
             raise _refusal(f"this app does not keep all finished jobs, so it cannot recognize a repeat: omit {HEADER}")
         scope = _digest(json.dumps([user, header]).encode())
         self.key = _digest(f"{scope}{task}".encode())

@@ -114,7 +114,7 @@ def _apply(context: Context, change: Change, row: JobRow) -> tuple[Changed, bool
     """Return the store's result, whether the job was changed, and the job afterwards."""
     app = context.app
     recorder = Recorder(app.store, context.grant.user, SOURCE, change.transition.value, app.now)
-    bulk = BulkChange(app.store, change, app.settings.kept, app.now, recorder=recorder)
+    bulk = BulkChange(app.store, change, app._settings.kept, app.now, recorder=recorder)
     changed = bulk.apply_to_ids([row.id])[0]
     if recorder.error:
         log.warning("the change of job %s is missing from the audit log: %s", row.id, recorder.error)

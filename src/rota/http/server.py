@@ -10,6 +10,7 @@ import uvicorn
 from starlette.requests import Request
 from starlette.types import ASGIApp
 
+from rota._utils.os_signals import Stop
 from rota.errors import ConfigError
 from rota.http.access import Authorize, Grant
 
@@ -39,7 +40,7 @@ def listen(host: str, port: int) -> socket.socket:
     return listener
 
 
-def serve(api: ASGIApp, listener: socket.socket, prefix: str) -> None:
+def serve(api: ASGIApp, listener: socket.socket, prefix: str, stop: Stop) -> None:
     """Serve until SIGINT or SIGTERM. There is no access log, because signed links are in the URLs."""
     config = uvicorn.Config(
         api,
@@ -49,4 +50,10 @@ def serve(api: ASGIApp, listener: socket.socket, prefix: str) -> None:
         server_header=False,
         timeout_graceful_shutdown=_SHUTDOWN_TIMEOUT,
     )
-    uvicorn.Server(config).run([listener])
+
+    class Server(uvicorn.Server):
+        async def on_tick(self, counter: int) -> bool:
+            """The signal may have come before uvicorn took it over."""
+            return await super().on_tick(counter) or stop.is_requested
+
+    Server(config).run([listener])

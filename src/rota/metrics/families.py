@@ -11,7 +11,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from rota._utils.clock import SECOND
 from rota._utils.version import __version__
 from rota.admin import Activity, Histogram
-from rota.admin.health.problems.kinds import HANGS, JOB_PROBLEMS, NAMES, ProblemKind, Severity
+from rota.admin.health.problems.kinds import NAMES, Severity, Subject, kinds_about
 from rota.metrics.load import MAX_NAMES, Load, queue_loads, task_loads
 from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
@@ -23,7 +23,7 @@ Labels = TypeVar("Labels", bound=tuple[str, ...])
 BUCKETS = (0.01, 0.05, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600, 21600)
 """The histograms' upper bounds in seconds. Each is an edge of the stored histograms, so its count is exact."""
 _TASK_LABELS = ("queue", "task")
-_NEED_THRESHOLDS = (ProblemKind.WAITING, ProblemKind.PAUSED)
+_NEED_THRESHOLDS = kinds_about(Subject.THRESHOLD)
 """The health check reports these only beyond a threshold, which belongs in an alert rule."""
 
 
@@ -109,7 +109,7 @@ def _deployment(snapshot: Snapshot) -> Iterator[Metric]:
     next_runs = {(row.task, row.name): row.next_at / SECOND for row in snapshot.schedules}
     yield _gauge("rota_schedule_next_timestamp_seconds", "When the next run is due.", ["task", "schedule"], next_runs)
     found = Counter(problem.name for problem in snapshot.problems)
-    problems = {(name,): found[name] for name in NAMES if name in HANGS or name not in (*_NEED_THRESHOLDS, *JOB_PROBLEMS)}
+    problems = {(name,): found[name] for name in NAMES if name not in kinds_about(Subject.THRESHOLD, Subject.JOBS)}
     yield _gauge("rota_problems", "Problems that the health check reports.", ["trouble"], problems)
     critical = Counter(
         (problem.name, problem.queue or "", problem.task or "")

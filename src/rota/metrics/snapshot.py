@@ -58,9 +58,9 @@ def read_snapshot(app: Rota) -> Snapshot:
     counts = unfinished_counts(store, app.now())
     pauses = store.pauses()
     workers = [worker for worker in store.workers() if worker.lease_until > now and not worker.crashed]
-    entries = {} if app.schedule_registry is None else app.schedule_registry.entries
+    entries = {} if app._schedule_registry is None else app._schedule_registry.entries
     schedules = [row for row in stored_schedules if (row.task, row.name) in entries or not _removed(app, row, workers, now)]
-    current = current_schedules(store, schedules, app.schedule_registry, workers, now)
+    current = current_schedules(store, schedules, app._schedule_registry, workers, now)
     return Snapshot(
         now=now,
         declared=[(task.options.queue, task.name) for task in app.tasks.values()],
@@ -73,7 +73,7 @@ def read_snapshot(app: Rota) -> Snapshot:
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
         signals=summarize(store) if any(count.state is State.SCHEDULED for count in counts) else Waits().summary(),
-        problems=health.check(store, WaitLimits(), app.now(), registry=app.schedule_registry, counts=counts, long_lived=True)
+        problems=health.check(store, WaitLimits(), app.now(), registry=app._schedule_registry, counts=counts, long_lived=True)
         + health.check_jobs(store, now, counts=counts, tasks=app.tasks),
         totals=app.history_totals() if supports(store, Feature.HISTORY) else None,
     )
@@ -89,7 +89,7 @@ def _removed(app: Rota, row: ScheduleRow, workers: Sequence[WorkerRow], now: Mic
 
 def _due_schedules(app: Rota, schedules: Sequence[ScheduleRow], now: Micros) -> Counter[str]:
     """Count the schedules that are due, or that no worker has registered yet, by the queue of their jobs."""
-    entries = {} if app.schedule_registry is None else app.schedule_registry.entries
+    entries = {} if app._schedule_registry is None else app._schedule_registry.entries
     rows = {(row.task, row.name): row for row in schedules}
     due = Counter(entry.job.queue for key, entry in entries.items() if key not in rows or rows[key].next_at <= now)
     for key, row in rows.items():
@@ -102,7 +102,7 @@ def _due_schedules(app: Rota, schedules: Sequence[ScheduleRow], now: Micros) -> 
 def _held_by_limit(app: Rota) -> Counter[str] | None:
     if not supports(app.store, Feature.LIMIT_STATUS):
         return None
-    held = Counter(dict.fromkeys(() if app.limit_registry is None else app.limit_registry.declared(), 0))
+    held = Counter(dict.fromkeys(() if app._limit_registry is None else app._limit_registry.declared(), 0))
     for partition in app.store.rooms():
         held[partition.name] += partition.held
     return held

@@ -82,7 +82,7 @@ def parent_ids(links: Iterable[Link]) -> list[str]:
 
 
 def uses_signals(exported: ExportedJob) -> bool:
-    """Return whether a job needs the features of `rota.stores.base.extended.SignalStore`."""
+    """Return whether a job needs the features of `rota.stores.base.messages.SignalStore`."""
     return exported.job.halt or any(split_name(link.name)[1] in (SIGNAL, GATHER, STREAM, INBOX) for link in exported.links)
 
 

@@ -27,8 +27,8 @@ from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.model.states import WAITING
 from rota.model.workflows import Appended
 from rota.stores.base import ExtendedStore, Feature, Store, supports
-from rota.stores.base.extended import Reader
-from rota.stores.base.journal import has_links
+from rota.stores.base.search import Reader
+from rota.stores.base.steps import has_links
 from rota.stores.base.waiter import Waiter
 
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
@@ -86,6 +86,27 @@ _REFUSALS = {
     "with_links": "the store {url} cannot list workflows: use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
 }
+
+
+_NEEDS = {
+    "burst and cost": "backlogs",
+    "continue_as_new": "take_message",
+    "pauses of tasks": "retire",
+    "queue weights": "backlogs",
+    "step retries": "take_message",
+    "at_most_once": "record_starts",
+    "limits": "admit",
+}
+"""The features that have no operation of their own to refuse, each with a method that came with it."""
+
+
+def refusal(store: Store, feature: str, remedy: str = "") -> NotSupported | None:
+    """Return the error for one of `_NEEDS` if the store lacks it. `remedy` says how to do without it."""
+    if implements(store, _NEEDS[feature]):
+        return None
+    return NotSupported(
+        f"the store {store.url} does not support {feature}: {remedy and f'{remedy}, or '}use SQLite, Postgres or Redis"
+    )
 
 
 def extended(store: Store, needs: str | None = None) -> ExtendedStore:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from rota.codec.previews import Cut, cut
 from rota.model import Filter, JobRow, Link, State
 from rota.stores.base import Store
-from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.base.search import PREVIEW_LENGTH
 from rota.stores.fallback import extended
 
 

@@ -436,13 +436,13 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         job, defaults = self._template(args, kwargs, with_context=False), task._app_defaults
 
         def job_for(client: Enqueuer) -> NewJob:
-            if client.app.task_defaults is defaults:
+            if client.app._task_defaults is defaults:
                 return job
             other = self._source._copy_for(client)
             return other._completed(new_job("", job.task, job.args, None, self._options_for(other)), args, kwargs)
 
         task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
-        if is_run_time(sys._getframe(1), task.client.app.lazy_store.is_open):
+        if is_run_time(sys._getframe(1), task.client.app._lazy_store.is_open):
             log.warning(
                 "a schedule of %s is declared at run time, so only this process knows it, until it exits: use save_schedule",
                 task.name,
@@ -619,23 +619,23 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @property
     def kept(self) -> frozenset[State]:
         """The final states in which its jobs are not deleted immediately."""
-        settings = self._client.app.settings
+        settings = self._client.app._settings
         return settings.kept_with(self.retention) if self.retention else settings.kept
 
     @property
     def failed_retention(self) -> Micros:
         """The time for which its failed jobs are kept. `NEVER` if they are kept forever."""
-        return (self._client.app.settings.ages | self.retention).get(State.FAILED, NEVER)
+        return (self._client.app._settings.ages | self.retention).get(State.FAILED, NEVER)
 
     @property
     def shortest_retention(self) -> Micros:
         """The least time for which one of its jobs is kept once it has finished. `NEVER` if all are kept forever."""
-        return min((self._client.app.settings.ages | self.retention).values(), default=NEVER)
+        return min((self._client.app._settings.ages | self.retention).values(), default=NEVER)
 
     @property
     def strict_steps(self) -> StrictSteps:
         """Which departures from the saved steps fail a job: the task's option, or else its app's."""
-        level = self._strict_steps or self._client.app.settings.strict_steps
+        level = self._strict_steps or self._client.app._settings.strict_steps
         return level != "off" and level
 
     @strict_steps.setter
@@ -645,7 +645,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @property
     def log_mode(self) -> LogMode:
         """Which attempts keep their log: the task's `job_logs`, or else its app's."""
-        return self.job_logs or self._client.app.settings.job_logs
+        return self.job_logs or self._client.app._settings.job_logs
 
     def _share(self, remake: Callable[[Any], Task[..., Any, Any]]) -> None:
         """Make this a blueprint's task, whose options depend on the app."""
@@ -662,12 +662,12 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         """Return a copy of a blueprint's task that belongs to this client's app alone. Raises `ConfigError`."""
         copy = object.__new__(type(self))
         vars(copy).update(vars(self), _source=copy, _client=client, hooks=client.hooks, preferred_client=None)
-        copy._apply_defaults(client.app.task_defaults)
+        copy._apply_defaults(client.app._task_defaults)
         return copy
 
     def _for_receiving_app(self) -> Self:
         client = self.client
-        return self if client.app.task_defaults is self._app_defaults else self._copy_for(client)
+        return self if client.app._task_defaults is self._app_defaults else self._copy_for(client)
 
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         """Add what the task derives from a call."""

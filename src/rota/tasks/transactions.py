@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from contextvars import ContextVar
 from enum import Enum, auto
-from typing import Any
+from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from rota._utils.clock import monotonic
@@ -16,14 +16,15 @@ from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
 from rota.errors import ConfigError, ResourceError, RotaError, StoreUnavailable
 from rota.model.control import Abandon
+from rota.stores.base import Store
+from rota.stores.lazy import LazyStore
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
 from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, set_marker
 from rota.stores.transactions.turns import Turn
-from rota.tasks.app_protocol import App
-from rota.tasks.resources.runtime import run_lending_loop
+from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
 log = logging.getLogger("rota")
@@ -35,6 +36,17 @@ _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None
 """Marks the context that ends a transaction, and goes on to the hooks. The work's other threads and tasks have older copies."""
 _users: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
 """The open transactions, by the `id` of their connection."""
+
+
+class App(Protocol):
+    """The app of a job that is sent."""
+
+    eager: bool
+
+    @property
+    def _lazy_store(self) -> LazyStore: ...
+    @property
+    def store(self) -> Store: ...
 
 
 class _State(Enum):
@@ -184,7 +196,7 @@ class OpenTransaction:
 
     def _is_for(self, app: App) -> bool:
         """Another app, such as an outbox, may have its store in this database although the job's app does not."""
-        return self.joins or app.eager or (app.lazy_store.is_open and app.store is self._store)
+        return self.joins or app.eager or (app._lazy_store.is_open and app.store is self._store)
 
     def _check_open(self) -> None:
         if not (self.is_open or (self._state is _State.ENDING and _ending.get() is self._mark)):

@@ -80,10 +80,10 @@ def _next_event_time(app: Rota) -> Micros | None:
         promoted = app.store.promote(_BATCH_SIZE, now)
     times = [None if span is None else now + span for span in (promoted.next_in, app.store.paused(now).next_in)]
     times += [worker.lease_until for worker in app.store.workers()]
-    if app.limit_registry is not None:
-        times += [status.opens_at for status in list_limits(app.store, app.limit_registry, app.now()) if status.held]
-    if app.schedule_registry is not None:
+    if app._limit_registry is not None:
+        times += [status.opens_at for status in list_limits(app.store, app._limit_registry, app.now()) if status.held]
+    if app._schedule_registry is not None:
         _, rows = app.store.schedules(now)
-        times += [row.next_at for row in rows if (row.task, row.name) in app.schedule_registry.entries and not row.paused]
+        times += [row.next_at for row in rows if (row.task, row.name) in app._schedule_registry.entries and not row.paused]
     times.append(extended(app.store).due_schedules(0, 0, now).next_at)
     return min((each for each in times if each is not None and now < each != NO_MORE_RUNS), default=None)

@@ -12,6 +12,7 @@ from rota._utils.clock import LONGEST, SECOND, Clock
 from rota._utils.ids import new_id
 from rota.app import Rota
 from rota.app.client import Client
+from rota.app.includes import preferring
 from rota.codec.values import brief, describe_type
 from rota.errors import ConfigError
 from rota.execution.host import Host
@@ -57,9 +58,8 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
     overrides: dict[str, object] = {
         "clock": clock,
         "eager": False,
-        "_under_test": True,
-        "settings": _keep_all_jobs(app.settings),
-        "lazy_store": under_test,
+        "_settings": _keep_all_jobs(app._settings),
+        "_lazy_store": under_test,
     }
     if type(app._host) in (Host, TransactionHost):  # Django's has its own way to run jobs in a test's transaction
         overrides["_host"] = TransactionHost(under_test)
@@ -74,7 +74,8 @@ def fresh_store(app: Rota, url: str = "memory://", *, clock: Clock | None = None
         _set(app, overrides)
         _reset_client(app)
         try:
-            yield app
+            with preferring(app):  # a test that calls the factory again must not enqueue to the real store
+                yield app
         finally:
             under_test.release()
             app.close()
@@ -165,4 +166,4 @@ def _reset_client(app: Rota) -> None:
     """Update what the client knows of the store: its cache of task declarations, and a test's transactions."""
     assert isinstance(app._client, Client)
     app._client._defaults.clear()
-    app._client.test_transactions = app.lazy_store if isinstance(app.lazy_store, StoreUnderTest) else None
+    app._client.test_transactions = app._lazy_store if isinstance(app._lazy_store, StoreUnderTest) else None

@@ -81,7 +81,7 @@ class Heartbeat:
         self._liveness = liveness
         self._dead: deque[str] = deque()
         self._hooks = hooks
-        self._relay = HookRelay(store, app.hooks, app.tasks, app.now)
+        self._relay = HookRelay(store, app._hooks, app.tasks, app.now)
         self._history = history
         self._outcomes = outcomes
         self._obey = obey
@@ -278,7 +278,7 @@ class Heartbeat:
             self._relay.add(rescued.lost)
             self._notify()
         self._relay.flush(self._registration.id)
-        if self._app.limit_registry is None:
+        if self._app._limit_registry is None:
             limit_changes.requeue_held(self._store, self._registration.id, self._app.now())
         else:
             workers = self._store.workers()

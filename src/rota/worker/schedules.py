@@ -40,7 +40,7 @@ class Scheduler:
         fail: Callable[[str], None],
     ) -> None:
         self._app = app
-        self._stored = StoredSchedules(app.hooks, app.max_payload, app.tasks, ClockScan())
+        self._stored = StoredSchedules(app._hooks, app.max_payload, app.tasks, ClockScan())
         self._store = store
         self._registration = registration
         self._poll = poll
@@ -58,7 +58,7 @@ class Scheduler:
 
     def expect(self, run_in: Micros | None) -> None:
         """Wake up if a stored schedule is due before the current sleep ends, or the code has declared another. Any thread."""
-        declared = self._app.schedule_registry
+        declared = self._app._schedule_registry
         is_sooner = run_in is not None and monotonic() + run_in / SECOND < self._wakes_at - _TOLERANCE
         if is_sooner or (declared is not None and declared.changes != self._seen_changes):
             self._wakeup.set()
@@ -102,7 +102,7 @@ class Scheduler:
 
     def _step(self) -> float:
         """Enqueue the runs that are due, and return the seconds to sleep."""
-        now, declared = self._app.now(), self._app.schedule_registry
+        now, declared = self._app.now(), self._app._schedule_registry
         longest = _MAX_SLEEP if now is None else self._poll  # a custom clock may be moved at any time
         waits = []
         if declared is not None:

@@ -113,7 +113,7 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         "worker %s (pid %d) on %s serves %s with %s; its tasks (%d): %s",
         row.name,
         os.getpid(),
-        app.lazy_store.absolute_url.partition("?")[0] if store.url.startswith("sqlite:") else store.url,
+        app._lazy_store.absolute_url.partition("?")[0] if store.url.startswith("sqlite:") else store.url,
         queues,
         slots,
         len(app.tasks),
@@ -136,11 +136,11 @@ def _begin_starts(app: App, store: Store, registration: Registration) -> None:
 
 def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | StaleHolds]:
     """Backfill permits for jobs that are already running. This can be slow, so it runs before there is a lease to renew."""
-    if app.limit_registry is None:
+    if app._limit_registry is None:
         return ()
-    backfill = PermitBackfill(store, app.limit_registry, app.now)
+    backfill = PermitBackfill(store, app._limit_registry, app.now)
     backfill.begin()
-    return (backfill, StaleHolds(store, app.limit_registry, app.tasks, app.now))
+    return (backfill, StaleHolds(store, app._limit_registry, app.tasks, app.now))
 
 
 def _open_channel(store: Store) -> WorkerChannel | None:
@@ -164,8 +164,8 @@ def _warnings(app: App, store: Store, row: WorkerRow, weights: Mapping[str, int]
 def _unknown_queues(app: App, store: Store, queues: Sequence[str] | None) -> list[str]:
     """Return warnings about configured queues that nothing uses. A misspelt name would otherwise go unnoticed."""
     declared = {task.options.queue for task in app.tasks.values()}
-    if app.schedule_registry is not None:
-        declared |= {entry.job.queue for entry in app.schedule_registry.entries.values()}
+    if app._schedule_registry is not None:
+        declared |= {entry.job.queue for entry in app._schedule_registry.entries.values()}
     if not (undeclared := set(queues or ()) - declared):
         return []
     known = declared.union(store.queues())

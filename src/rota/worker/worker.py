@@ -23,7 +23,7 @@ from rota._utils.os_signals import install_handler, reset_sigterm_in_forks, stop
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota.codec import kind_and_message, message_of
-from rota.errors import ConfigError, NotSupported, ResourceError, SchemaMismatch
+from rota.errors import ConfigError, ResourceError, SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.execution.host import host_of
 from rota.execution.isolation.pool import ChildPool
@@ -38,7 +38,7 @@ from rota.rules.options import MAX_INT32
 from rota.rules.queues.choice import DEFAULT_SLOTS, QueuesOption, SlotsOption, choose_queues, choose_slots
 from rota.rules.settings import check_lease
 from rota.stores.base import Feature, Store, supports
-from rota.stores.fallback import extended, implements
+from rota.stores.fallback import extended, implements, refusal
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
 from rota.tasks.resources.environment import Environment
@@ -135,7 +135,7 @@ class Worker(Generic[AppT]):
         min_poll = to_duration(poll_minimum, "poll_minimum")
         self._check_signatures()
         self._wakeup = primitives.wakeup()
-        limits = [] if app.limit_registry is None else app.limit_registry.concurrency_limits
+        limits = [] if app._limit_registry is None else app._limit_registry.concurrency_limits
         self._registration = Registration(
             name,
             self.queues,
@@ -150,20 +150,20 @@ class Worker(Generic[AppT]):
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns, queue_slots, prefetch)
         self._poll = poll_seconds
-        if app.limit_registry is not None:
-            with app.lazy_store.borrow() as store:  # does not wait for an unavailable store
-                app.limit_registry.check_store(store)
-            self._poll = app.limit_registry.poll_interval(poll_seconds, min_poll)
+        if app._limit_registry is not None:
+            with app._lazy_store.borrow() as store:  # does not wait for an unavailable store
+                app._limit_registry.check_store(store)
+            self._poll = app._limit_registry.poll_interval(poll_seconds, min_poll)
         if self._choice.weights:
-            with app.lazy_store.borrow() as store:
-                if not implements(store, "backlogs"):
-                    raise NotSupported(f"the store {store.url} does not support queue weights: omit them, or use another store")
+            with app._lazy_store.borrow() as store:
+                if error := refusal(store, "queue weights", "omit them"):
+                    raise error
         if any(task.at_most_once or task.version > 1 or task.retention for task in app.tasks.values()):
-            with app.lazy_store.borrow() as store:
+            with app._lazy_store.borrow() as store:
                 check_store(store, app.tasks.values())
-        self._keeps_logs = app.settings.job_logs != "off" or uses_logs(app.tasks.values())
+        self._keeps_logs = app._settings.job_logs != "off" or uses_logs(app.tasks.values())
         if self._keeps_logs:
-            with app.lazy_store.borrow() as store:
+            with app._lazy_store.borrow() as store:
                 extended(store, needs="save_logs")
         self._threads = Threads(self._slots, self._start)
         self._coroutines: Coroutines | None = None  # created on demand, to avoid importing asyncio
@@ -251,8 +251,8 @@ class Worker(Generic[AppT]):
         reset_sigterm_in_forks(running_job)
         load_fork_hooks()
         if self._environment is None:
-            self._environment, self._owns_environment = self.app.runtime.acquire(), True
-            self._environment.inherit(inherited(self.app.propagator or ()))
+            self._environment, self._owns_environment = self.app._runtime.acquire(), True
+            self._environment.inherit(inherited(self.app._propagator or ()))
         self._threads.context = self._environment.context
         if self._owns_environment:  # an embedded worker has its own guard, which outlives restarts
             self._rerun_guard.install()
@@ -276,7 +276,7 @@ class Worker(Generic[AppT]):
         self._rerun_guard.uninstall()
         if self._owns_environment and self._environment is not None:
             self._owns_environment = False
-            self.app.runtime.release(self._environment)
+            self.app._runtime.release(self._environment)
 
     def request_stop(self, handback_in: float) -> None:
         """Stop claiming, and release the jobs that are still running in `handback_in` seconds. Returns immediately.
@@ -425,7 +425,7 @@ class Worker(Generic[AppT]):
         store, channel, limit_changes = joined
         self._store = store
         self._slots.starts.open(store)
-        limits = self.app.limit_registry is not None
+        limits = self.app._limit_registry is not None
         queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues(self.app), self._choice.excluded, limits)
         promoter = Promoter(store, self.app.now, monotonic, self._poll)
         by_key = any(task.fair is not None for task in self.app.tasks.values()) and implements(store, "backlogs")
@@ -465,11 +465,11 @@ class Worker(Generic[AppT]):
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
         trouble = FaultReport(store, self._registration, self.app.now)
-        self._pruner = Pruner(store, self.app.settings.ages, self.app.now, trouble, list(self.app.tasks.values()))
+        self._pruner = Pruner(store, self.app._settings.ages, self.app.now, trouble, list(self.app.tasks.values()))
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row
-            dispatcher.history.schedules = lambda: self.app.schedule_registry.entries if self.app.schedule_registry else ()
+            dispatcher.history.schedules = lambda: self.app._schedule_registry.entries if self.app._schedule_registry else ()
             promoter.on_expired = dispatcher.history.expired
             if burst is not None:
                 burst.on_expired = dispatcher.history.expired

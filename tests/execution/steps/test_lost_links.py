@@ -100,7 +100,7 @@ def test_a_custom_store_without_the_atomic_check_is_checked_before_each_write(re
 
     store, seats = open_store(f"sqlite:///{replica.path}"), count(1)
     with Rota(store.url) as app:
-        app.lazy_store = LazyStore(app.url, {}, Custom)
+        app._lazy_store = LazyStore(app.url, {}, Custom)
 
         @app.task(retry=0)
         def order() -> None:

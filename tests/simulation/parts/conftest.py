@@ -50,7 +50,7 @@ class Parts:
         self.hooks = Mock(enabled=True, backlogged=False)
         self.liveness = Mock(every=math.inf)
         queues, promoter = QueueSet(self.link, app.now, monotonic, ["default"], []), Promoter(self.link, app.now, monotonic, 1)
-        self.poller = Poller(self.link, self.registration, monotonic, queues, promoter, 1, app.limit_registry is not None)
+        self.poller = Poller(self.link, self.registration, monotonic, queues, promoter, 1, app._limit_registry is not None)
         self.fetcher = Fetcher(app, self.slots, self.registration, self.poller, self.shutdown, self.hooks, self.requests)
         self.completer = Completer(app, self.link, self.hooks, None)
         self.transactional = TransactionalCompletions(app, self.link, self.completer)

@@ -106,7 +106,7 @@ def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
     store: Store, keys: Redis, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Pruning falls behind a busy worker if it needs more of the server's turns, or more of its time."""
-    monkeypatch.setattr("rota.stores.redis.store._MAINTENANCE_INTERVAL", 3600.0)
+    monkeypatch.setattr("rota.stores.redis.retention.store._MAINTENANCE_INTERVAL", 3600.0)
     worker = join(store)
     finish(store, worker, running(store, worker), OUTCOMES["released"])  # this one has an attempt record
     put(store, *(new() for _ in range(999)))

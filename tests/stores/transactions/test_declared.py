@@ -654,7 +654,7 @@ def test_eager_jobs_run_after_the_commit(shop: Shop, driver: tuple[str, str]) ->
 @pytest.mark.parametrize("commits", [True, False])
 def test_a_test_that_is_rolled_back(kind: str, commits: bool, request: pytest.FixtureRequest) -> None:
     shop = request.getfixturevalue(f"{kind}_shop")
-    options = dict(shop.app.lazy_store.options)
+    options = dict(shop.app._lazy_store.options)
     with fresh_store(Rota(), shop.url, **options) as app, an_engine(shop.url) as engine, engine.connect() as connection:
 
         @app.transaction

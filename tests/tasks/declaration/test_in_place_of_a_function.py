@@ -57,7 +57,7 @@ def run(request, memory, tmp_path, monkeypatch):
 def test_code_that_is_run_again_replaces_its_declarations(memory, run):
     old = run(CELL.format(factor=2, limit=1))["scale"]
     run(CELL.format(factor=3, limit=5))
-    assert [limit.size.most for limit in memory.limit_registry.declared().values()] == [5]
+    assert [limit.size.most for limit in memory._limit_registry.declared().values()] == [5]
     names = run(CELL.format(factor=30, limit=None))
     job = old.enqueue(1)
     memory.drain()

@@ -41,13 +41,13 @@ def limits(task: Task[..., Any, Any]) -> dict[str, object]:
 
 
 def limit_registry(app: Rota) -> LimitRegistry:
-    assert app.limit_registry is not None
-    return app.limit_registry
+    assert app._limit_registry is not None
+    return app._limit_registry
 
 
 def test_a_task_without_limits_has_none(here: Rota) -> None:
     assert declared(here).limits == ()
-    assert here.limit_registry is None
+    assert here._limit_registry is None
 
 
 @pytest.mark.parametrize(
@@ -100,7 +100,7 @@ def test_what_cannot_be_a_limit_is_refused_where_the_task_is_declared(here: Rota
         declared(here, **options)
     assert said in str(refused.value)
     assert here.tasks == {}
-    assert here.limit_registry is None
+    assert here._limit_registry is None
 
 
 def test_tasks_that_share_a_name_share_the_limit(here: Rota) -> None:

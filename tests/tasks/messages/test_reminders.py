@@ -170,7 +170,7 @@ def test_keep_signals_needs_a_step_and_a_store_that_has_it(memory, monkeypatch):
     with pytest.raises(ConfigError, match="first step"):
         job.retry(fresh=True, keep_signals=True)
     with monkeypatch.context() as patch:
-        patch.setattr(memory.lazy_store, "_store", Without(memory.store, "retry_keeping_signals"))
+        patch.setattr(memory._lazy_store, "_store", Without(memory.store, "retry_keeping_signals"))
         with pytest.raises(NotSupported, match="keep_signals"):
             job.retry(from_step="ask", keep_signals=True)
         job.retry(from_step="ask")

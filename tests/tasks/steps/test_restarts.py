@@ -144,7 +144,7 @@ def test_a_custom_store_refuses_only_what_it_lacks(memory: Rota, monkeypatch: py
     job = Orders(memory).finished("ship")
     store = Without(Without(memory.store, "retry_from"), "keep_signal")
     with monkeypatch.context() as patch:
-        patch.setattr(memory.lazy_store, "_store", store)
+        patch.setattr(memory._lazy_store, "_store", store)
         with pytest.raises(NotSupported, match="from_step"):
             job.retry(from_step="ship")
         job.retry()

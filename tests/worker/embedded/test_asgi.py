@@ -67,11 +67,11 @@ def test_without_a_worker_the_store_is_opened_and_closed(app: Rota) -> None:
     async def live() -> None:
         async with app.lifespan()(None) as state:
             assert state is None
-            assert app.lazy_store.is_open
+            assert app._lazy_store.is_open
             assert app.workers() == []
 
     asyncio.run(live())
-    assert not app.lazy_store.is_open
+    assert not app._lazy_store.is_open
 
 
 def test_a_store_that_is_unavailable_keeps_no_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:

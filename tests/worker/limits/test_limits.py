@@ -311,7 +311,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
         more = call.enqueue_many([()] * 3)
         eventually(lambda: app.stats().states[State.HELD] == 3)
     later = Rota("memory://")
-    later.lazy_store._store = app.store  # the same app, deployed with a faster rate
+    later._lazy_store._store = app.store  # the same app, deployed with a faster rate
 
     @later.task(name="call", rate="100/s")
     def faster() -> None: ...
@@ -332,9 +332,9 @@ def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: R
     job = narrow.enqueue()
     dead = WorkerRow(new_id(), "dead", "h", 1, None, [], 1, SECOND // 2, "1")
     app.store.join(dead)
-    assert app.limit_registry is not None
+    assert app._limit_registry is not None
     assert [
-        claimed.id for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), 1, 1), app.limit_registry).claimed
+        claimed.id for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), 1, 1), app._limit_registry).claimed
     ] == [job.id]
     with working(app, lease=1.5):
         assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -349,11 +349,11 @@ def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: s
     first, second = narrow.enqueue(), narrow.enqueue()
     holder = WorkerRow(new_id(), "holder", "h", 1, None, [], 1, 3_600 * SECOND, "1")
     app.store.join(holder)
-    assert app.limit_registry is not None
-    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), 2, 2), app.limit_registry).claimed) == 1
+    assert app._limit_registry is not None
+    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), 2, 2), app._limit_registry).claimed) == 1
     assert second.refresh().status is State.HELD
     later = Rota("memory://")
-    later.lazy_store._store = app.store  # the same app, deployed without the limit
+    later._lazy_store._store = app.store  # the same app, deployed without the limit
 
     @later.task(name="narrow")
     def wide() -> None: ...

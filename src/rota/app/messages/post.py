@@ -51,7 +51,7 @@ class Post:
     def send(self) -> bool:
         if self._connection is None:
             return self._send_alone()
-        adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
+        adapter, store = sync_adapter(self._connection, "post"), self._client.app._lazy_store.open_for_transaction()
         try:
             with connection_lock(adapter.native):
                 result = run_steps(store, adapter, self._steps(adapter.system))
@@ -74,7 +74,7 @@ class Post:
         if needs_thread(self._connection):
             return await client.in_thread(self.send, may_wait=True)
         adapter = async_adapter(self._connection, "post")
-        store = await client.in_thread(client.app.lazy_store.open_for_transaction)
+        store = await client.in_thread(client.app._lazy_store.open_for_transaction)
         async with aconnection_lock(adapter.native):
             posted = await arun_steps(store, adapter, self._steps(adapter.system))
             return self._joined(posted, store, await adapter.afollow(in_test=self._in_test))
@@ -118,7 +118,7 @@ class PostToKey:
     def send(self) -> Inserted | None:
         if self._connection is None:
             return self._send_alone()
-        adapter, store = sync_adapter(self._connection, "post"), self._client.app.lazy_store.open_for_transaction()
+        adapter, store = sync_adapter(self._connection, "post"), self._client.app._lazy_store.open_for_transaction()
         self._check(store)
         try:
             with connection_lock(adapter.native):
@@ -132,7 +132,7 @@ class PostToKey:
         after_commit(
             deferred := DeferredCall(store, adapter, "message was not sent", lambda _: self._send_alone(), [self._message.job])
         )
-        self._client.app.lazy_store.open_for_transaction()  # under Django's `TestCase`, this posts it
+        self._client.app._lazy_store.open_for_transaction()  # under Django's `TestCase`, this posts it
         return deferred.result if deferred.done else Inserted(self._message.job)
 
     async def asend(self) -> Inserted | None:
@@ -140,7 +140,7 @@ class PostToKey:
         if needs_thread(self._connection):
             return await client.in_thread(self.send, may_wait=True)
         adapter = async_adapter(self._connection, "post")
-        store = await client.in_thread(client.app.lazy_store.open_for_transaction)
+        store = await client.in_thread(client.app._lazy_store.open_for_transaction)
         self._check(store)
         async with aconnection_lock(adapter.native):
             delivery = await arun_steps(store, adapter, self._steps(adapter.system))

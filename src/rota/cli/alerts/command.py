@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 import logging
-import signal
 import socket
 import threading
 import time
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
-from typing import NoReturn
 
 import click
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.formats import format_duration, plural
-from rota._utils.os_signals import TERMINATE, exit_cleanly, postponing
+from rota._utils.os_signals import Stop, stop_on_terminate
 from rota.admin.health.alerts.messages import Message, compose, compose_test
 from rota.admin.health.alerts.rules import Policy
 from rota.admin.health.alerts.state_file import StateFile, default_path
@@ -38,7 +37,7 @@ _SHUTDOWN_GRACE = 3.0
 
 def run_alerts(
     ctx: click.Context, options: AlertOptions, stores: Sequence[str], check: Callable[[Rota], Sequence[Problem]], timeout: float
-) -> NoReturn:
+) -> None:
     """Send the test message, or watch until SIGTERM or Ctrl+C. A store has `timeout` seconds for each `check`."""
     with ExitStack() as stack:
         hide_library_logs()
@@ -47,9 +46,7 @@ def run_alerts(
         host, dashboard = socket.gethostname(), options.dashboard()
         if options.test_notify or options.interval is None:
             ctx.exit(0 if _send_test(targets, compose_test(host, dashboard)) else 1)
-        if threading.current_thread() is threading.main_thread():
-            # The state is saved after every change, so there is no need to wait for a hung store or target.
-            stack.callback(signal.signal, TERMINATE, signal.signal(TERMINATE, exit_cleanly))
+        stop = stack.enter_context(stop_on_terminate())
         app_loaded = stack.enter_context(worker_logging(None, None, None, keep=lambda: False))
         apps = open_stores(ctx, stores) if stores else {"": open_app(ctx)}  # a store that is down is an alert
         app_loaded()
@@ -65,11 +62,28 @@ def run_alerts(
             log.warning("alerts are only logged: pass --notify or set ROTA_NOTIFY")
         message = partial(compose, host=host, dashboard=dashboard)
         watcher = Watcher(apps, check, timeout=timeout, policy=policy, compose=message, targets=targets, ping=ping, file=file)
-        while True:
+        while not stop.is_requested:
             next_round = monotonic() + options.interval
-            with postponing(TERMINATE, _SHUTDOWN_GRACE):
-                watcher.run_round()
-            time.sleep(max(0, next_round - monotonic()))
+            _run_unless_stopped(watcher.run_round, stop)
+            stop.wait(next_round - monotonic())
+
+
+def _run_unless_stopped(run_round: Callable[[], None], stop: Stop) -> None:
+    """The state is saved after every change, so a shutdown need not wait for a hung store or target."""
+    outcome: Future[None] = Future()
+
+    def run() -> None:
+        try:
+            run_round()
+            outcome.set_result(None)
+        except BaseException as error:  # noqa: BLE001  # raised below
+            outcome.set_exception(error)
+
+    threading.Thread(target=run, name="rota-watch", daemon=True).start()
+    while not (outcome.done() or stop.is_requested):
+        wait([outcome], 0.1)
+    if wait([outcome], _SHUTDOWN_GRACE).done:
+        outcome.result()
 
 
 def _send_test(targets: Sequence[Target], message: Message) -> bool:

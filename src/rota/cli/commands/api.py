@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import os
-import signal
 from contextlib import suppress
 from ipaddress import ip_address
 
 import click
 
-from rota._utils.os_signals import TERMINATE, interrupt
+from rota._utils.os_signals import stop_on_terminate
 from rota.cli.loader.options import app_options, load_app
 from rota.errors import ConfigError, DriverMissing
 
@@ -64,10 +63,9 @@ def api(
     secrets = [each.strip() for each in os.environ.get(SECRET_VARIABLE, "").split(",") if each.strip()]
     limit = MAX_STREAMS if max_streams is None else max_streams
     application = Api(app, authorize=bearer(token), origins=origins, redact=redact, secret=secrets or None, max_streams=limit)
-    signal.signal(TERMINATE, interrupt)  # uvicorn raises the signal again after its shutdown
-    with listen(host, port) as listener, suppress(KeyboardInterrupt):
+    with stop_on_terminate() as stop, listen(host, port) as listener, suppress(KeyboardInterrupt):
         address, port = listener.getsockname()[:2]
         click.echo(f"API: http://{f'[{address}]' if ':' in address else address}:{port}/")
         if not ip_address(address).is_loopback:
             click.echo("The API uses plain HTTP: put a proxy with TLS in front of it.", err=True)
-        serve(application, listener, f"/{(root_path or '').strip('/')}".rstrip("/"))
+        serve(application, listener, f"/{(root_path or '').strip('/')}".rstrip("/"), stop)

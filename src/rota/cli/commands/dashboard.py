@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import logging
 import os
-import signal
-import time
 from contextlib import ExitStack, suppress
 from ipaddress import ip_address
 
 import click
 
-from rota._utils.os_signals import TERMINATE, interrupt
+from rota._utils.os_signals import stop_on_terminate
 from rota.admin.health.problems.kinds import NAMES
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
@@ -93,8 +91,7 @@ def dashboard(
     role: Role = "viewer" if read_only else "operator"
     login = TokenLogin(role) if password is None else PasswordLogin(password, role)
     logging.getLogger("rota.dashboard").setLevel(logging.INFO)
-    signal.signal(TERMINATE, interrupt)
-    with ExitStack() as stack:
+    with stop_on_terminate() as stop, ExitStack() as stack:
         app: Rota | dict[str, Rota]
         if demo:
             from rota.cli.demo.live_shop import open_shop
@@ -123,8 +120,7 @@ def dashboard(
             if demo:
                 click.echo("The shop's jobs are live; its history before this moment is sample data.", err=True)
             click.echo("Press Ctrl+C to stop.", err=True)
-            while True:
-                time.sleep(0.5)  # a signal that reaches another thread does not interrupt a sleep
+            stop.wait()
 
 
 def _open(ctx: click.Context) -> Rota:

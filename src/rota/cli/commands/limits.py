@@ -134,7 +134,7 @@ def clear(ctx: click.Context, name: str, key: str | None) -> None:
 
 
 def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
-    done, warning = change_key_size(app.store, app.limit_registry, Redactor(app.tasks), name, size, key, app.now())
+    done, warning = change_key_size(app.store, app._limit_registry, Redactor(app.tasks), name, size, key, app.now())
     if done is not None:
         audit(app, "override", done)
     echo(done or f"key {key} of {name} has no size of its own")
@@ -175,7 +175,7 @@ def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
 
 
 def _limit_field(app: Rota, name: str, field: str) -> str | None:
-    statuses = list_limits(app.store, app.limit_registry, app.now())
+    statuses = list_limits(app.store, app._limit_registry, app.now())
     value: str | None = next((getattr(limit, field) for limit in statuses if limit.name == name), None)
     return value
 

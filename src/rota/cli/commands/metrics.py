@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import re
-import signal
 from collections.abc import Mapping
 from contextlib import suppress
 
 import click
 
-from rota._utils.os_signals import TERMINATE, exit_cleanly
+from rota._utils.os_signals import stop_on_terminate
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_existing_app, open_stores, store_option
 from rota.errors import ConfigError
@@ -63,12 +62,12 @@ def _serve(app: Rota | Mapping[str, Rota], host: str, port: int) -> None:
     except (OSError, UnicodeError) as error:
         raise ConfigError(f"cannot listen on {host} port {port} ({error}): pass another --host or --port") from error
     try:
-        signal.signal(TERMINATE, exit_cleanly)
         address = f"[{host}]" if ":" in host else host
-        with suppress(BrokenPipeError):
-            click.echo(f"Serving metrics on http://{address}:{server.server_port}/metrics")
-        while thread.is_alive():
-            thread.join(1)  # on Windows, a wait without a timeout cannot be interrupted
+        with stop_on_terminate() as stop:
+            with suppress(BrokenPipeError):
+                click.echo(f"Serving metrics on http://{address}:{server.server_port}/metrics")
+            while thread.is_alive() and not stop.wait(1):
+                pass
     finally:
         server.shutdown()
         server.server_close()

@@ -80,7 +80,7 @@ def purge(
 
 
 def _purge(app: Rota, given: Mapping[State, Micros] | None) -> dict[State, int]:
-    periods, own = retention.periods(app.store, app.settings.ages, given, app.tasks, app.now())
+    periods, own = retention.periods(app.store, app._settings.ages, given, app.tasks, app.now())
     counts: Counter[State] = Counter()
 
     def purged(step: dict[State, int]) -> None:

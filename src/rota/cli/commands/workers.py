@@ -105,7 +105,7 @@ def _request_command(request: WorkerRequest, summary: str, details: str, until: 
     text = f"""{summary} {details}
 
     NAME is a worker's name or id. A worker obeys with its next heartbeat: within a second if it is busy or quiet, and otherwise
-    within a third of its lease. If one takes no requests, such as a worker of Rota 0.3.0, this asks the others and fails.
+    within a third of its lease. If one takes no requests, such as that of `drain`, this asks the others and fails.
 
     \b
     Examples:

@@ -69,7 +69,7 @@ def load_app(ctx: click.Context) -> Rota:
     """Import the app, for a command that needs its code. The app is closed when the command ends."""
     loader = host_loader(ctx) or partial(find_app, *app_spec(ctx))
     app = loader()
-    app.lazy_store.loader = loader
+    app._lazy_store.loader = loader
     return _close_on_exit(ctx, app)
 
 
@@ -173,7 +173,7 @@ def open_existing_app(ctx: click.Context) -> Rota:
 
 def require_store(app: Rota) -> None:
     """Raise `StoreError` if the app's store does not exist."""
-    if not app.there():
+    if not app.store_exists():
         raise StoreError(f"there {_describe_missing_store(app.url)}; `rota migrate` creates it")
 
 

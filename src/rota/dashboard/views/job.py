@@ -49,7 +49,7 @@ def show(page: Page, id: str) -> Response:
         raise _not_found(page, id)
     job = cut_job(found, MAX_JSON)
     attempts, omitted = extended(page.store).last_attempts(id, _MAX_ATTEMPTS)
-    explained = explanation(page.store, page.app.limit_registry, job, page.app.now(), page.app.tasks)
+    explained = explanation(page.store, page.app._limit_registry, job, page.app.now(), page.app.tasks)
     graph = graph_of(page.store, job)
     steps, earlier_steps = steps_of(page.store, job)
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]

@@ -23,9 +23,9 @@ _MAX_IDLE = 1_000
 
 def index(page: Page, problem: str | None = None) -> Response:
     """Show the limits. With a `problem`, the submitted override form is shown again."""
-    statuses = list_limits(page.store, page.app.limit_registry, page.app.now(), idle=_MAX_IDLE)
+    statuses = list_limits(page.store, page.app._limit_registry, page.app.now(), idle=_MAX_IDLE)
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
-    declared = {} if page.app.limit_registry is None else page.app.limit_registry.declared()
+    declared = {} if page.app._limit_registry is None else page.app._limit_registry.declared()
     values = page.request.args
     name, key, jobs = values.get("name"), values.get("key", ""), None
     if name:
@@ -65,7 +65,7 @@ def override(page: Page) -> Response:
 
 
 def _override_key(page: Page, name: str, size: str | None, key: str) -> Response:
-    done, warning = change_key_size(page.store, page.app.limit_registry, page.site.redactor, name, size, key, page.app.now())
+    done, warning = change_key_size(page.store, page.app._limit_registry, page.site.redactor, name, size, key, page.app.now())
     if done is not None:
         page.audit("override", done)
     message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"

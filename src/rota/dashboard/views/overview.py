@@ -66,7 +66,7 @@ def problems_of(page: Page) -> list[Problem]:
     site, app = page.site, page.app
     problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
     problems += health.check(
-        page.store, site.max_wait, app.now(), site.max_pause, app.schedule_registry, site.ignore, counts=page.counts
+        page.store, site.max_wait, app.now(), site.max_pause, app._schedule_registry, site.ignore, counts=page.counts
     )
     return most_severe_first(problems)
 

@@ -170,9 +170,9 @@ def _apply_limits(page: Page, rows: Sequence[QueueRow], counts: Mapping[str, Seq
     if not rows or not supports(page.store, Feature.LIMIT_STATUS):
         return
     fullest: dict[str, LimitStatus] = {}
-    for partition in list_limits(page.store, page.app.limit_registry, page.now):
+    for partition in list_limits(page.store, page.app._limit_registry, page.now):
         fullest.setdefault(partition.name, partition)
-    declared = {} if page.app.limit_registry is None else page.app.limit_registry.declared()
+    declared = {} if page.app._limit_registry is None else page.app._limit_registry.declared()
     run_times = {task: activity.run.mean for task, activity in usual_activity(page.store).items()}
     recent = {each.name: each for each in page.app.history_by("task", _WINDOW)} if page.has_history else {}
     for row in rows:

@@ -21,7 +21,7 @@ _MAX_OUTCOMES = 100_000
 
 
 class EagerWorkflows:
-    """Keeps the outcomes and links of the latest eager jobs. Implements `rota.stores.base.extended.JournalStore`."""
+    """Keeps the outcomes and links of the latest eager jobs. Implements `rota.stores.base.steps.JournalStore`."""
 
     def __init__(self, run: Callable[[NewJob], object]) -> None:
         self._run = run

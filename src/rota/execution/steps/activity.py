@@ -16,9 +16,9 @@ from types import FrameType
 from typing import Any, Protocol, cast
 from weakref import WeakKeyDictionary
 
+from rota._introspection import blocking
 from rota._utils.threads import is_thread
 from rota.execution.stacks import gc_paused, outermost_first
-from rota.execution.steps import blocking
 from rota.tasks.current_job import CurrentJob, attempt_of, entered
 from rota.tasks.task import Task
 

@@ -17,14 +17,13 @@ import msgspec
 from rota._utils.clock import SECOND
 from rota._utils.durations import format_seconds
 from rota.codec.steps.errors import restore_error
-from rota.errors import NotSupported
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model.control import Halt, Suspend
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
-from rota.stores.fallback import implements
+from rota.stores.fallback import refusal
 from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
@@ -50,8 +49,8 @@ class StepAttempts:
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
             call.has_attempts = True
-            if not (run.client.app.eager or implements(store := run.client.app.store, "take_message")):
-                run.fail(NotSupported(f"the store {store.url} does not support step retries: use SQLite, Postgres or Redis"))
+            if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
+                run.fail(error)
 
     async def wait(self) -> bool:
         """Return when the next attempt is due, and whether one has failed before it."""

@@ -15,7 +15,7 @@ from rota.model.workflows import Continuation
 from rota.rules.messages import message_step
 from rota.rules.steps.names import wait_name
 from rota.rules.steps.restarts import marks_of
-from rota.stores.fallback import implements
+from rota.stores.fallback import refusal
 
 
 class Continuations:
@@ -62,8 +62,8 @@ class Continuations:
             run.fail(
                 NotSupported("eager mode runs a job once, so it cannot continue as new: use rota.testing.fresh_store(app)")
             )
-        if not implements(store := run.client.app.store, "take_message"):
-            run.fail(NotSupported(f"the store {store.url} does not support continue_as_new: use SQLite, Postgres or Redis"))
+        if error := refusal(run.client.app.store, "continue_as_new"):
+            run.fail(error)
         self.args = run.attempt.task.signature.encode_continuation(args, kwargs, run.client.max_payload)
         raise Continue
 

@@ -63,6 +63,25 @@ class Gathers:
 
     def gather(self, call: Call, gather: Gather) -> list[Any]:
         """Return the results, or raise `Suspend` or `GatherFailed`. It blocks."""
+        if self._run.rehearsed is None:
+            return self._look(call, gather)
+        gather.calls = list(gather.calls)
+        try:
+            return self._look(call, gather)
+        except Suspend as suspend:
+            if suspend.__cause__ is None:
+                self._check_early(call.step, gather)
+            raise
+
+    def _check_early(self, name: str, gather: Gather) -> None:
+        """Check the calls and results now, which a real run does only when all the jobs have finished."""
+        with suspended_if_unavailable():
+            children, links = children_of(gather.task, self._run.client), list(self._links(name))
+            for at in self._match(name, children, gather.calls, links):
+                if links[at].outcome is State.SUCCEEDED:
+                    children.result(links[at])
+
+    def _look(self, call: Call, gather: Gather) -> list[Any]:
         run, name, fail_fast = self._run, call.step, check_flag("fail_fast", gather.fail_fast)
         children, deadline = children_of(gather.task, run.client), self._waits.deadline(gather.timeout)
         listens = fail_fast or gather.timeout is not None
@@ -127,6 +146,7 @@ class Gathers:
 
     def _wait(self, call: Call, counts: Waiting, deadline: Micros | None, fail_fast: bool) -> None:
         """Suspend the job, or cancel the unfinished jobs of its gather and raise. Return if there are none after all."""
+        self._run.check_not_rehearsed()
         jobs = f"{counts.open:,} of the {counts.total:,} jobs of the step {call.step!r}"
         if deadline is None:
             raise self._until_finished(f"waits for {jobs}")
@@ -157,6 +177,8 @@ class Gathers:
         """
         run, client = self._run, self._run.client
         missing = {link.n: call for link, call in calls if is_missing(link)}
+        if run.rehearsed is not None:
+            return len(missing)
         if (
             not missing
             or client.may_run_at_most_once(children.task)
@@ -166,7 +188,7 @@ class Gathers:
         run.check_not_stopped()
         with children.created(list(missing.values())) as (jobs, _):
             new = dict(zip(missing, jobs, strict=True))
-            if not extended(client.app.lazy_store.open()).replace_children(*run.claim, name, new, client.app.now()):
+            if not extended(client.app._lazy_store.open()).replace_children(*run.claim, name, new, client.app.now()):
                 run.lose()
         return len(new)
 

@@ -22,7 +22,7 @@ from rota.model.workflows import Appended
 from rota.rules.steps.names import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name, timeouts_before
 from rota.rules.steps.replay import Mark, ReplayState, read_mark, read_replay_state
 from rota.stores.base import WorkflowStore
-from rota.stores.base.extended import JournalStore
+from rota.stores.base.steps import JournalStore
 from rota.stores.fallback import extended, implements
 
 log = logging.getLogger("rota")
@@ -122,6 +122,9 @@ class Journal:
 
     def warn(self, message: str) -> None:
         """Log that the run departs from the saved steps, and queue that for the job's page."""
+        if self._run.rehearsed is not None:
+            self._run.rehearsed.warnings.append(message)
+            return
         text = msgspec.json.encode({"message": message}).decode()
         log.warning("job %s (%s): %s", self._run.job.id, self._run.job.task, message)
         with self._run.lock:
@@ -186,10 +189,13 @@ class Journal:
         self._count_progress()
 
     def _read(self, store: WorkflowStore) -> dict[str, str]:
+        if self._run.rehearsed is not None:
+            return dict(self._run.rehearsed.saved)
         return {link.name: link.result or "null" for link in store.steps(self._run.job.id)}
 
     def _write(self, entry: Entry) -> None:
-        run = self._run
+        if (run := self._run).rehearsed is not None:
+            return
         if run.stopped is not None and isinstance(run.stopped.error, StoreError):
             raise run.stopped  # the entry has already been retried for long enough
         self._before_write()
@@ -212,5 +218,5 @@ class Journal:
             and implements(self._run.client.workflow_store(), "reset_attempts")
         ):
             with suppress(StoreError):
-                extended(self._run.client.app.lazy_store.open()).reset_attempts(*self._run.claim)
+                extended(self._run.client.app._lazy_store.open()).reset_attempts(*self._run.claim)
                 attempt.count_as_first()

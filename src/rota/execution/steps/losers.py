@@ -6,7 +6,7 @@ from collections import Counter
 from functools import partial
 from itertools import count
 
-from rota.execution.steps import blocking
+from rota._introspection import blocking
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Suspend

@@ -9,8 +9,7 @@ from msgspec.structs import replace
 
 from rota.model import Link, State
 from rota.model.workflows import Appended
-from rota.stores.base.extended import JournalStore
-from rota.stores.base.journal import has_links
+from rota.stores.base.steps import JournalStore, has_links
 
 
 class ReadSet:

@@ -1,43 +1,36 @@
-"""`RehearsedSteps`: replays a job's saved steps and ends the run after the last. It calls no step and writes nothing."""
+"""`Rehearsal`: ends a run that only replays its saved steps, once it has reached the last of them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
-from datetime import datetime
-from typing import Any, NoReturn, TypeVar
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from typing import NoReturn, TypeVar
 
-from rota._utils.clock import Duration, Micros
 from rota._utils.loops import running_loop
-from rota.execution.dependencies import suspended_if_unavailable
-from rota.execution.steps.gathers import Gather, GatherFailed, Gathers
-from rota.execution.steps.journal import Entry, Journal
-from rota.execution.steps.run import Call, Run, StepAttempt
-from rota.execution.steps.runner import Steps
+from rota.execution.steps.errors import Errors
+from rota.execution.steps.gathers import GatherFailed
+from rota.execution.steps.journal import Journal
+from rota.execution.steps.replay import Replay
+from rota.execution.steps.run import Call, Run, end_of_rehearsal
 from rota.execution.steps.unread import Unread
-from rota.execution.steps.waits import SignalTimeout, Waits
-from rota.model import Link, State, Waiting
+from rota.execution.steps.waits import SignalTimeout
 from rota.model.control import Halt, Suspend
-from rota.rules.dependencies import is_missing
 from rota.rules.steps.names import split_name, wait_name
 from rota.rules.steps.replay import TOP
-from rota.stores.base import WorkflowStore
-from rota.tasks.steps.children import Children, children_of
-from rota.tasks.steps.methods import StepScope
 
 T = TypeVar("T")
 
 _POLL = 0.001
 
 
-class RehearsedSteps(Steps):
+class Rehearsal:
     """Each branch is held at its first call that has no saved outcome. The run is suspended once all saved ones are checked."""
 
-    def __init__(self, attempt: StepAttempt, saved: Mapping[str, str]) -> None:
-        """`saved` has the job's entries by stored name, read at one moment, because a worker may be adding more."""
-        self._saved = saved
-        self.warnings: list[str] = []
-        """Those that a real run would record."""
+    def __init__(self, run: Run, journal: Journal, replay: Replay, errors: Errors) -> None:
+        self._run = run
+        self._journal = journal
+        self._replay = replay
+        self._errors = errors
         self.is_complete = False
         """Whether the run has reached all the saved steps, or has reported those that it skipped."""
         self.retried: str | None = None
@@ -45,9 +38,6 @@ class RehearsedSteps(Steps):
         self.unread = Unread()
         self._checking: set[Call] = set()
         """The waits whose saved data is being compared with the call."""
-        super().__init__(attempt)
-        self._waits = _Waits(self._run, self._journal, self._replay)
-        self._gathers = _Gathers(self._run, self._journal, self._replay, self._waits)
         self._journal.load()
 
     @property
@@ -73,43 +63,20 @@ class RehearsedSteps(Steps):
             raise Halt(str(halt))
         self._run.stop()
 
-    def emit(self, name: str, value: object) -> None:
-        """Drop the item."""
+    def note_type(self, step: str, message: str | None, kind: object) -> None:
+        """Note the type for which the task waits, so that the signals and messages that it has not read can be checked."""
+        asked = self.unread.signals[step] = kind, wait_name(step, self._errors.tries[step])
+        if message is not None:
+            self.unread.messages[message] = asked
 
-    async def aemit(self, name: str, value: object) -> None: ...
-
-    def receive(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
-        self._note_type(name, kind)
-        return super().receive(name, kind, *args, **kwargs)
-
-    async def areceive(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
-        self._note_type(name, kind)
-        return await super().areceive(name, kind, *args, **kwargs)
-
-    async def _receive_next(self, name: str, kind: object, *args: Any, **kwargs: Any) -> Any:
-        self.unread.messages[name] = self._note_type(self._continuations.next_step(name), kind)
-        return await super()._receive_next(name, kind, *args, **kwargs)
-
-    def _note_type(self, step: str, kind: object) -> tuple[object, str]:
-        asked = self.unread.signals[step] = kind, wait_name(step, self.errors.tries[step])
-        return asked
-
-    def _new_journal(self, run: Run) -> Journal:
-        return _Journal(run, self._saved, self.warnings.append)
-
-    def _check_end(self) -> None:
-        """No outcome rests on this run."""
-
-    async def _begin_new_step(self, call: Call, scope: StepScope, *, locked: bool) -> None:
-        self._check_may_begin(call)
-        await self._replay.before_new(call)
+    async def hold_new_step(self, call: Call) -> NoReturn:
         if call.event is not None:
             self._replay.leave(call)
         if not self._replay.has_passed([TOP]):
             self.retried = call.step
         await self._hold(call, f"began the new step {call.step!r}")
 
-    async def _look(self, call: Call, stored: str, look: Callable[[], Any]) -> Any:
+    async def look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
         """Check a wait against what is saved. Return its outcome only if an earlier run has got that."""
         if stored in self._journal.saved:
             went_on = self._went_on_after(stored)
@@ -140,12 +107,12 @@ class RehearsedSteps(Steps):
         if not (call.blocking and running_loop() is not None):
             await self._run.pause_while(call, lambda _wake: _POLL if self._checking and self._run.halt is None else None)
         self._suspend_if_complete()
-        raise self._run.stopped or _end()
+        raise self._run.stopped or end_of_rehearsal()
 
     @contextmanager
-    def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
+    def withholding(self, reserved: AbstractContextManager[Call], *, waits: bool) -> Iterator[Call]:
         """Withhold the last saved outcome from the task: the code after it may never have run."""
-        with super()._using(name, blocking=blocking, waits=waits) as call:
+        with reserved as call:
             if waits:
                 self._checking.add(call)
             try:
@@ -154,7 +121,7 @@ class RehearsedSteps(Steps):
                 finally:
                     self._checking.discard(call)
             except Exception:
-                if call.has_arrived and self.errors.stored(call) is not None:
+                if call.has_arrived and self._errors.stored(call) is not None:
                     self._suspend_if_complete()
                 raise
             self._suspend_if_complete()
@@ -164,63 +131,4 @@ class RehearsedSteps(Steps):
             if self._run.halt is None and not self._checking and self._replay.has_passed([TOP]):
                 self.is_complete = True
         if self.is_complete:
-            raise _end()
-
-
-def _end() -> Suspend:
-    return Suspend(0, "is only rehearsed")
-
-
-class _Journal(Journal):
-    def __init__(self, run: Run, saved: Mapping[str, str], warn: Callable[[str], None]) -> None:
-        super().__init__(run, lambda: None)
-        self._snapshot = saved
-        self._warn = warn
-
-    def warn(self, message: str) -> None:
-        self._warn(message)
-
-    def _read(self, store: WorkflowStore) -> dict[str, str]:
-        return dict(self._snapshot)
-
-    def _write(self, entry: Entry) -> None: ...
-
-
-class _Waits(Waits):
-    """Ignore the clock: only the saved steps show that a wait has finished."""
-
-    def sleep(self, call: Call, until: Duration | datetime) -> None:
-        with suppress(Suspend):
-            super().sleep(call, until)
-
-    def _take(self, message: str, stored: str) -> None: ...
-
-    def _record(self, call: Call, name: str | None, *because: Link) -> NoReturn:
-        raise _end()
-
-    def listen_until(self, deadline: Micros, reason: str) -> NoReturn:
-        raise _end()
-
-
-class _Gathers(Gathers):
-    """Enqueues and cancels nothing."""
-
-    def gather(self, call: Call, gather: Gather) -> list[Any]:
-        """Also check now what a real run checks only when all the jobs have finished."""
-        gather.calls = list(gather.calls)
-        try:
-            return super().gather(call, gather)
-        except Suspend as suspend:
-            if suspend.__cause__ is None:
-                with suspended_if_unavailable():
-                    children, links = children_of(gather.task, self._run.client), list(self._links(call.step))
-                    for at in self._match(call.step, children, gather.calls, links):
-                        if links[at].outcome is State.SUCCEEDED:
-                            children.result(links[at])
-            raise
-
-    def _wait(self, call: Call, counts: Waiting, deadline: Micros | None, fail_fast: bool) -> NoReturn:
-        raise _end()
-
-    def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
-        return sum(is_missing(link) for link, _ in calls)
+            raise end_of_rehearsal()

@@ -5,11 +5,11 @@ from __future__ import annotations
 import math
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import Any, NoReturn, Protocol, TypeVar, cast
+from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar, cast
 
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
 from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, is_thread, sleep
@@ -24,7 +24,8 @@ from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Appended
 from rota.rules.steps.replay import TOP, ended
 from rota.stores.base import SignalStore, Store, WorkflowStore
-from rota.stores.base.extended import JournalStore, Locked
+from rota.stores.base.extended import Locked
+from rota.stores.base.steps import JournalStore
 from rota.tasks.resources.scope import ResourceScope, selected_scope
 from rota.tasks.resources.work import Owner
 from rota.tasks.task import Task
@@ -144,10 +145,25 @@ running_step: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
 """The call whose function is running here."""
 
 
+class Rehearsed(NamedTuple):
+    """What a rehearsal has in place of the store."""
+
+    saved: Mapping[str, str]
+    """The job's entries by stored name, read at one moment, because a worker may be adding more."""
+    warnings: list[str]
+    """Collects those that a real run would record."""
+
+
+def end_of_rehearsal() -> Suspend:
+    return Suspend(0, "is only rehearsed")
+
+
 class Run:
     """Shared by the parts of `Steps`. Thread-safe."""
 
-    def __init__(self, attempt: StepAttempt) -> None:
+    def __init__(self, attempt: StepAttempt, rehearsed: Rehearsed | None = None) -> None:
+        self.rehearsed = rehearsed
+        """Set if the run only replays its saved steps. It then writes nothing, and ignores the clock."""
         self.attempt = attempt
         self.client = attempt.task.client
         self.job = attempt.job
@@ -285,6 +301,10 @@ class Run:
             rows = cast(Store, self.reader()).get([self.job.id])
         if any(row.claim > self.job.claim for row in rows):
             self.lose()
+
+    def check_not_rehearsed(self) -> None:
+        if self.rehearsed is not None:
+            raise end_of_rehearsal()
 
     def check_not_stopped(self) -> None:
         if self.stopped is not None:

@@ -6,7 +6,7 @@ import inspect
 import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from typing import Any, NoReturn, TypeVar
@@ -30,8 +30,9 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import log_unread, warn_of_open_steps, warn_of_taken
 from rota.execution.steps.legacy_resources import Enclosing, StepResources
 from rota.execution.steps.losers import Losers
+from rota.execution.steps.rehearsal import Rehearsal
 from rota.execution.steps.replay import Replay
-from rota.execution.steps.run import Call, Run, StepAttempt, running_step
+from rota.execution.steps.run import Call, Rehearsed, Run, StepAttempt, running_step
 from rota.execution.steps.streams import Streams
 from rota.execution.steps.transaction import StepTransaction, check_outside_transaction
 from rota.execution.steps.values import NewStep, decode_value, result_codec
@@ -59,11 +60,11 @@ class Steps:
     The blocking methods share the coroutines of the async ones, which never yield for a blocking call.
     """
 
-    def __init__(self, attempt: StepAttempt) -> None:
-        self._run = run = Run(attempt)
+    def __init__(self, attempt: StepAttempt, rehearsed: Rehearsed | None = None) -> None:
+        self._run = run = Run(attempt, rehearsed)
         self._replays_always = run.client.replays_always
         self.streams = Streams(run)
-        self._journal = self._new_journal(run)
+        self._journal = Journal(run, self.streams.flush)
         self._replay = Replay(run, self._journal, strict=bool(attempt.task.strict_steps) or self._replays_always)
         self._waits = Waits(run, self._journal, self._replay)
         self._gathers = Gathers(run, self._journal, self._replay, self._waits)
@@ -82,9 +83,7 @@ class Steps:
         self._has_waited = self._has_returned = False
         self._known: list[Link] = []
         """The read set at the beginning of the task's own transaction."""
-
-    def _new_journal(self, run: Run) -> Journal:
-        return Journal(run, self.streams.flush)
+        self.rehearsal = None if rehearsed is None else Rehearsal(run, self._journal, self._replay, self.errors)
 
     def step(
         self,
@@ -186,11 +185,10 @@ class Steps:
         return await self._wait(name, name, look, suspend, runs_task_code=True)
 
     def receive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
-        look = partial(self._waits.receive, kind=kind, timeout=timeout)
-        return run_to_end(self._receive(name, name, look, suspend, blocking=True))
+        return run_to_end(self._receive(name, None, kind, timeout, suspend, blocking=True))
 
     async def areceive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
-        return await self._receive(name, name, partial(self._waits.receive, kind=kind, timeout=timeout), suspend)
+        return await self._receive(name, None, kind, timeout, suspend, blocking=False)
 
     def receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
         return run_to_end(self._receive_next(name, kind, timeout, suspend, blocking=True))
@@ -232,16 +230,17 @@ class Steps:
     async def _receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool, *, blocking: bool) -> Any:
         name = check_message_name(name)
         self._check_outside_steps("receive_next", "a replay would skip it and get that message again")
-        look = partial(self._waits.receive, kind=kind, timeout=timeout, message=name)
-        step = self._continuations.next_step(name)
-        value = await self._receive(step, message_step(name, 1), look, suspend, blocking=blocking)
+        value = await self._receive(self._continuations.next_step(name), name, kind, timeout, suspend, blocking=blocking)
         self._continuations.received[name] += 1
         return value
 
     async def _receive(
-        self, name: str, first: str, look: Callable[[Call], Any], suspend: bool, *, blocking: bool = False
+        self, name: str, message: str | None, kind: object, timeout: Timeout, suspend: bool, *, blocking: bool
     ) -> Any:
-        """`first` is the step that gets its signal if the job continues as new before the task has got that."""
+        look = partial(self._waits.receive, kind=kind, timeout=timeout, message=message)
+        first = name if message is None else message_step(message, 1)  # gets the signal if the job continues as new first
+        if self.rehearsal is not None:
+            self.rehearsal.note_type(name, message, kind)
         while True:
             tries = self.errors.tries[check_name("step", name)]
             with suppress(InheritedTimeout), self._continuations.receiving(name, tries, first):
@@ -263,10 +262,11 @@ class Steps:
             self._run.abandon(f"{method} was called inside the step {outer.step!r}, where {why}: call it outside steps")
 
     def emit(self, name: str, value: object) -> None:
-        self.streams.emit(name, value, running_step.get())
+        if self.rehearsal is None:
+            self.streams.emit(name, value, running_step.get())
 
     async def aemit(self, name: str, value: object) -> None:
-        if not self.streams.is_open:
+        if self.rehearsal is None and not self.streams.is_open:
             await self._run.io(None, self.streams.open)
         self.emit(name, value)
 
@@ -385,6 +385,8 @@ class Steps:
 
     def _check_end(self) -> None:
         """Check that the outcome depends on no lost step. After an outage, the worker checks again before it writes that."""
+        if self.rehearsal is not None:
+            return
         run, in_doubt = self._run, True
         with suppress(Halt, StoreError):
             run.check_read_set()
@@ -456,6 +458,8 @@ class Steps:
         """Return when the function of a step that has no saved outcome may be called."""
         self._check_may_begin(call)
         await self._replay.before_new(call)
+        if self.rehearsal is not None:
+            await self.rehearsal.hold_new_step(call)
         if call.outer is None and not scope.in_block:
             self._replay_if_asked()
         if self._journal.has_warning and not locked:
@@ -599,6 +603,8 @@ class Steps:
 
     async def _look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
         """Return the outcome of a wait, which stays pending while other branches run."""
+        if self.rehearsal is not None:
+            return await self.rehearsal.look(call, stored, look)
         while True:
             last_arrival, suspend = self._branches.last_arrival, None
             try:
@@ -630,8 +636,12 @@ class Steps:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
 
+    def _using(self, name: str, *, blocking: bool, waits: bool = False) -> AbstractContextManager[Call]:
+        reserved = self._reserving(name, blocking=blocking, waits=waits)
+        return reserved if self.rehearsal is None else self.rehearsal.withholding(reserved, waits=waits)
+
     @contextmanager
-    def _using(self, name: str, *, blocking: bool, waits: bool = False) -> Iterator[Call]:
+    def _reserving(self, name: str, *, blocking: bool, waits: bool) -> Iterator[Call]:
         """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
         call, run = Call(check_name("step", name), running_step.get(), blocking, waits), self._run
         if call.outer is not None and call.outer.has_attempts:

@@ -25,7 +25,7 @@ from rota.model.control import Suspend
 from rota.model.step_advice import mismatch, retry_from
 from rota.model.workflows import Joined
 from rota.rules.steps.names import ERROR, split_name, stored_name
-from rota.stores.base.journal import has_links
+from rota.stores.base.steps import has_links
 
 _MAX_CODECS = 16
 """A codec keeps its function alive, and a loop may make a new closure for every step."""

@@ -69,9 +69,10 @@ class Waits:
             wake = self.renewed(call, self._journal.fields(call.step, "until", "sleep")["until"], wake)
         else:
             self._save(call, call.step, {"until": wake}, wake)
-        if wake > now and not self._run.client.app.eager:
+        if wake <= now or self._run.client.app.eager:
+            call.over_at = wake
+        elif self._run.rehearsed is None:  # in a rehearsal, only the saved steps show whether it has ended
             raise Suspend(max(wake - now, MIN_SLEEP), f"sleeps in the step {call.step!r}")
-        call.over_at = wake
 
     def receive(self, call: Call, kind: object, timeout: Timeout, message: str | None = None) -> Any:
         """Return the value of the signal, or of the next message with the name `message`, or raise `SignalTimeout`."""
@@ -195,6 +196,7 @@ class Waits:
 
     def listen_until(self, deadline: Micros, reason: str) -> None:
         """Suspend the job unless the deadline has passed."""
+        self._run.check_not_rehearsed()
         if deadline == NEVER:
             raise Suspend(0, reason, parked=True, listens=True)
         if (left := deadline - self._run.now()) > 0 and not self._run.client.app.eager:
@@ -273,6 +275,8 @@ class Waits:
     def _take(self, message: str, stored: str) -> None:
         """Make the oldest unread message the signal of this wait. A wait that the task has abandoned takes none."""
         run, inbox = self._run, inbox_name(message)
+        if run.rehearsed is not None:
+            return
         run.check_not_stopped()
         if run.has_ended:
             raise Suspend(0, "has ended", parked=True)
@@ -298,6 +302,7 @@ class Waits:
 
     def _record(self, call: Call, name: str | None, *because: Link) -> None:
         """Store the name that `wait_any` has found, or else a timeout, unless the wait has an outcome by now."""
+        self._run.check_not_rehearsed()
         self._run.check_not_stopped()
         outcome, result = (State.CANCELLED, None) if name is None else (State.SUCCEEDED, msgspec.json.encode(name).decode())
         link = Link(self._run.job.id, call.stored, 1, outcome=outcome, result=result)

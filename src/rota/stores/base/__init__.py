@@ -20,12 +20,16 @@ Some released names differ from the terms in the docs:
 
 from rota.stores.base.admin import JobAdmin
 from rota.stores.base.channel import WorkerChannel
-from rota.stores.base.extended import ExtendedStore, HistoryStore, JournalStore, SignalStore, WorkflowStore
+from rota.stores.base.dependencies import WorkflowStore
+from rota.stores.base.extended import ExtendedStore
 from rota.stores.base.features import Feature, supports
+from rota.stores.base.history import HistoryStore
 from rota.stores.base.jobs import JobQueue
 from rota.stores.base.lifecycle import Lifecycle
 from rota.stores.base.limits import Limits, LimitStore
+from rota.stores.base.messages import SignalStore
 from rota.stores.base.schedules import ScheduleStore
+from rota.stores.base.steps import JournalStore
 from rota.stores.base.store import Store
 from rota.stores.base.transfer import TransferStore
 from rota.stores.base.workers import WorkerRegistry

@@ -6,7 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from rota._utils.clock import Micros
-from rota.model import AdmissionResult, Adopted, ClaimRequest, LimitRow
+from rota.model import AdmissionResult, Adopted, Backlog, ClaimRequest, LimitRow, Reserved
+from rota.model.limits import KeySize
+from rota.rules.limits.admission import Costs
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Rate, Size
 
@@ -72,3 +74,59 @@ class Limits(Protocol):
 def has_costs(sizes: Mapping[str, Size]) -> bool:
     """Return whether a claim under these sizes must ask for `Limits.costs`."""
     return any(isinstance(size, Rate) and size.has_costs for size in sizes.values())
+
+
+class LimitOperations(Protocol):
+    """Sizes for single keys, reserved starts, costs, fairness and the jobs of a limit."""
+
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
+        """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
+
+        A job gets none if it could not start within `rota.rules.limits.admission.RETRY_HORIZON`. A store that has this method
+        also honours `ClaimRequest.starts`. `costs` is passed only to a store that has `backlogs`.
+        """
+        ...
+
+    def adjust_costs(
+        self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None = None
+    ) -> dict[Partition, int]:
+        """Apply `rota.rules.limits.admission.adjust` to each of these rate partitions, and return the extra units granted.
+
+        Negative units are a refund, after which held jobs are rechecked. A repeated call applies again.
+        """
+        ...
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        """Set or clear the sizes of keys, each named once. Their held jobs are examined again.
+
+        A size applies to the partitions that `rota.rules.limits.key_text.spellings` names, wherever that of their limit
+        would, from the next claim on. Nothing prunes it. The first one shuts out older workers.
+        """
+        ...
+
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        """Return the own sizes of those of these partitions that have one."""
+        ...
+
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        """Return up to `limit` sizes of keys that follow `after`, by the code points of their limit and key."""
+        ...
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        """Return the ids of up to `limit` running jobs that hold a permit of this partition, in ascending order."""
+        ...
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        """Return the ids of the first `limit` jobs that this partition holds, in claim order."""
+        ...
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        """Return the `limit` fairness keys that have the most queued and held jobs in this queue, most first.
+
+        A store that has this method also keeps `NewJob.fair`, whose first use raises the gate `FAIR_SHARE`, and honours
+        `ClaimRequest.rotation`: both when it claims and when a partition releases held jobs. It honours the burst and
+        costs of a rate, and `Completion.charges`.
+        """
+        ...

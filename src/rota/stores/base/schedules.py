@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from rota._utils.clock import Micros
-from rota.model import Inserted, NewJob, ScheduleRow
+from rota.model import DueSchedules, Inserted, NewJob, ScheduleChange, ScheduledRun, ScheduleKey, ScheduleRow, StoredSchedule
 
 
 class ScheduleStore(Protocol):
@@ -30,4 +30,39 @@ class ScheduleStore(Protocol):
         Returns `None` if the schedule no longer matches `before`. So only one of several competing workers inserts its job, and
         a call whose reply was lost can be repeated. The schedule advances even if another job has the unique key.
         """
+        ...
+
+
+class ScheduleOperations(Protocol):
+    """The schedules that are saved at run time."""
+
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        """Atomically replace the records under a task and name with what `change` returns, and return whether they differ.
+
+        Durable on return, and wakes idle workers. An error of `change` changes nothing.
+        """
+        ...
+
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        """Return up to `limit` tasks and names of stored schedules that follow `after`, in the order of their code points."""
+        ...
+
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        """Return those of these stored schedules that exist, in any order."""
+        ...
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        """Return up to `limit` stored schedules that are due, after the first `skip`. The cost ignores those that are not."""
+        ...
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        """Advance each stored schedule that still has the revision of `before`, atomically with the insert of its job.
+
+        Returns those that advanced, each with the result of its insert. One that another transaction has locked is left out.
+        Raises `Locked`, and changes nothing, if a transaction holds the unique key of a job.
+        """
+        ...
+
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        """Import stored schedules unchanged, like `load_schedules`."""
         ...

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
 from rota._utils.clock import Micros
-from rota.model import HeartbeatResult, Promoted, Reaped, Report, WorkerRow
+from rota.model import HeartbeatResult, Promoted, Reaped, Report, Start, StartResult, WorkerRow
 
 
 class WorkerRegistry(Protocol):
@@ -100,4 +100,47 @@ class SelectiveWakeups(Protocol):
 
     def promote_for_others(self, limit: int, now: Micros | None = None) -> Promoted:
         """Like `promote`, but wake a worker for every job: this one will not claim unless it is woken too."""
+        ...
+
+
+class WorkerOperations(Protocol):
+    """Requests to workers, and recorded starts.
+
+    With `record_starts`, a store follows these rules.
+
+    - `lost` releases a job on its last attempt if its worker has `records_starts` and this claim has no recorded start. The
+      attempt does not count, and the job is not returned, though it counts toward the limit of the call.
+    - A start with `at_most_once` stays in force until the job finishes, or `finish` records `Again`, `Snoozed` or a `Released`
+      that has `withdraws_start`. Meanwhile `lost`, `leave` and `reconcile` fail the job instead of requeuing it, with the
+      attempt outcome `lost` and a reason that begins with "interrupted: ". A requested cancellation still comes first.
+    - `lost`, `leave` and `reconcile` clear the expiry time of a job that they requeue if this claim has a recorded start.
+    - `workers` reports `records_starts`, and `dump` and `load` transfer `ExportedJob.start`.
+    - The first start with `at_most_once` shuts out older workers (`require`).
+    """
+
+    def retire(self, worker: str) -> None:
+        """Record that a worker only finishes its jobs: its row lists no queues from now on. An unknown worker is ignored.
+
+        A store that has this method also honours `ClaimRequest.skip_tasks`.
+        """
+        ...
+
+    def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
+        """Store a `WorkerRequest` for those of these workers that have `takes_requests`, and return their ids.
+
+        Durable on return. It replaces the last request, except that only a stop follows a stop. `beat` and `workers` report
+        it. A store with this method keeps `takes_requests` and `quiet` of the row that joins.
+        """
+        ...
+
+    def set_quiet(self, worker: str, quiet: bool) -> None:
+        """Record whether a worker has stopped claiming on request. An unknown worker is ignored."""
+        ...
+
+    def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
+        """Record that these jobs start now, and return a result for each, in order. Repeating a start changes nothing.
+
+        A start with `at_most_once` is durable on return, and so is its claim. Any other survives the death of the worker, but
+        like a claim it need not survive a crash of the store.
+        """
         ...

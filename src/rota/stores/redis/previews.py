@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from msgspec import msgpack
 
 from rota.model import Filter, JobRow, Link, State
-from rota.stores.base.extended import PREVIEW_LENGTH
+from rota.stores.base.search import PREVIEW_LENGTH
 from rota.stores.redis import records
 from rota.stores.redis.client import Client, batched
 from rota.stores.redis.dependencies import links as workflows

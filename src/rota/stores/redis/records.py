@@ -120,7 +120,7 @@ STORED = tuple(name for name in FIELDS if name not in ("id", "held_by"))
 """The fields of `JobRow` that `Fields` has under the same name. A false one is stored as nil."""
 _stored = attrgetter(*STORED)
 _FLAGS = [name for name, hint in get_type_hints(JobRow).items() if hint is bool]
-_OPTIONS = {
+OPTIONS = {
     name: NUMBERS[name] for name in fields(Is.GIVEN) if name not in (*BASIC_FIELDS, "key", "key_waiting", "context", "sequence")
 }
 """The fields of a new job that `add_one` only copies."""
@@ -229,7 +229,7 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
     copied = {
-        number: value for name, number in _OPTIONS.items() if (value := getattr(job, name)) is not None and value is not False
+        number: value for name, number in OPTIONS.items() if (value := getattr(job, name)) is not None and value is not False
     }
     options = (job.expires, job.expires_at, job.replace and _REPLACED, job.max_delay, after, job.sequence, copied)
     request = (call := job.request) and (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
@@ -472,3 +472,8 @@ def tasks(reply: bytes) -> list[TaskRow]:
         queue, priority, max_attempts = known(defaults, _Task)
         rows.append(TaskRow(name, queue, priority, max_attempts, expires, once, retention(kept)))
     return rows
+
+
+def pairs_to_dict(flat: Sequence[str]) -> dict[str, str]:
+    """Convert a flat list of fields and values, as HGETALL returns it, to a dict."""
+    return dict(zip(flat[::2], flat[1::2], strict=True))

@@ -9,6 +9,8 @@ from pathlib import Path
 
 from msgspec import Struct
 
+from rota.stores.redis.records import OPTIONS
+
 _PACKAGE = Path(__file__).parent
 
 _PRELUDE = (
@@ -138,7 +140,8 @@ def _code(text: str) -> str:
 @cache
 def _blocks() -> list[str]:
     files = {file.stem: file for file in _PACKAGE.glob("*/prelude/*.lua")}
-    parts = [files[name].read_text("utf-8") for name in _PRELUDE]
+    options = ", ".join(f"['{name}'] = {number}" for name, number in OPTIONS.items())
+    parts = [files[name].read_text("utf-8").replace("--[[OPTIONS]]", options) for name in _PRELUDE]
     return [block for part in parts for block in part.strip("\n").split("\n\n")]
 
 

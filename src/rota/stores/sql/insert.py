@@ -12,7 +12,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
-from rota.stores.sql.batches.store import insert_one_call
+from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.keys import lasting as lasting_keys

@@ -19,7 +19,7 @@ from typing import get_args, get_type_hints
 
 from rota.model import NEVER, Claimed, JobRow, NewJob
 from rota.model.jobs import FIELDS, Is, fields
-from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
+from rota.stores.base.search import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"

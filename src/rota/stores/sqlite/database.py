@@ -15,7 +15,7 @@ from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
-from rota.stores.sql.batches.store import insert_one_call
+from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached, resolve_skipped

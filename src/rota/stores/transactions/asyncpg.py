@@ -9,9 +9,10 @@ from weakref import ref
 
 import asyncpg
 
+from rota._introspection.class_swap import observe, original
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, cache_key, if_needed
-from rota.stores.transactions.uncommitted import Uncommitted, forget, observe, open_transactions, original
+from rota.stores.transactions.uncommitted import Uncommitted, forget, open_transactions
 
 T = TypeVar("T")
 

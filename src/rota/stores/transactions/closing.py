@@ -11,7 +11,8 @@ from contextlib import contextmanager, suppress
 from typing import Any
 from weakref import ref
 
-from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, observe, open_transactions, original
+from rota._introspection.class_swap import observe, original
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, open_transactions
 
 
 def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> Uncommitted | None:

@@ -9,10 +9,11 @@ import psycopg
 from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
+from rota._introspection.class_swap import original
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
-from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions, original
+from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions
 
 T = TypeVar("T")
 

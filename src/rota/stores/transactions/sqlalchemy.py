@@ -12,6 +12,7 @@ from sqlalchemy import event, text
 from sqlalchemy.engine import NestedTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
+from rota._introspection.class_swap import observe, original
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
 from rota.stores.transactions.adapter import Activity, Watch, cache_key, execute_steps, if_needed, in_utf8
@@ -22,9 +23,7 @@ from rota.stores.transactions.uncommitted import (
     close_cause,
     forget,
     has_failed,
-    observe,
     open_transactions,
-    original,
     report,
 )
 

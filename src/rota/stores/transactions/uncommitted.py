@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Protocol, cast
+from typing import Any, Protocol
 from weakref import WeakKeyDictionary, ref
 
 from rota.stores.base.dialect import Dialect, Steps
@@ -221,28 +221,6 @@ def _identity(error: BaseException) -> object:
     """
     traceback = error.__traceback__
     return id(error), type(error), traceback and (id(traceback.tb_frame), traceback.tb_lasti)
-
-
-def observe(target: object, overrides: type) -> None:
-    """Give one object the methods of `overrides`, by making it an instance of a subclass of its class."""
-    if not hasattr(type(target), "_rota_class") and type(target) is target.__class__:  # a proxy would pass the assignment on
-        with suppress(TypeError):  # a class that cannot be extended
-            target.__class__ = _subclass(cast(type, type(target)), overrides)
-
-
-def original(target: Any) -> Any:
-    """Return what `super()` would in a method that `observe` has given to the object."""
-    return super(target._rota_class, target)
-
-
-@cache
-def _subclass(base: type, overrides: type) -> type:
-    """The methods are copied, because a second base class would change the layout of instances."""
-    namespace = {name: getattr(overrides, name) for name in dir(overrides) if not name.startswith("__")}
-    namespace |= {"__slots__": (), "__module__": base.__module__, "__qualname__": base.__qualname__}
-    subclass: Any = type(base.__name__, (base,), namespace)
-    subclass._rota_class = subclass
-    return cast(type, subclass)
 
 
 def _calling_line() -> str:

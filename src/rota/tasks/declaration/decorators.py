@@ -19,9 +19,9 @@ from rota.model.context_facts import POSITIONAL
 from rota.tasks.current_job import running_job
 
 if TYPE_CHECKING:
-    from rota.tasks.declaration import wrappers as reading
+    from rota._introspection import wrappers as reading
 else:
-    reading = LazyModule("rota.tasks.declaration.wrappers")
+    reading = LazyModule("rota._introspection.wrappers")
 
 Function = Callable[..., Any]
 

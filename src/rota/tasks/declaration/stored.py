@@ -44,7 +44,7 @@ def with_longest(
     live = [(set(each.tasks), each.retentions) for each in store.workers() if each.lease_until > current and not each.trouble]
     for at, task in enumerate(tasks):
         others = [own.get(task.name, {}) for known, own in live if task.name in known]
-        rows[at] = replace(rows[at], retention=longest([task.retention, *others], task.client.app.settings.ages))
+        rows[at] = replace(rows[at], retention=longest([task.retention, *others], task.client.app._settings.ages))
     return rows
 
 

@@ -9,15 +9,14 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.signatures import read_signature
-from rota.errors import NotSupported
 from rota.model import Again, Charge, Claimed, Cooldown, Failed, Handover, Outcome
 from rota.rules.batches import estimated_cost
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.rules.limits.admission import poll_interval
 from rota.rules.limits.partitions import BadKey, Binder, Partition, argument_binder, costs_of, partitions_of
 from rota.rules.limits.sizes import Concurrency, Rate, Size
-from rota.stores.base import Feature, Store, supports
-from rota.stores.fallback import implements
+from rota.stores.base import Store
+from rota.stores.fallback import refusal
 from rota.tasks.declaration.decorators import as_called
 from rota.tasks.task import Task
 
@@ -159,16 +158,11 @@ class LimitRegistry:
 
     def check_store(self, store: Store) -> None:
         """Raise `NotSupported` if the store does not support limits."""
-        if not supports(store, Feature.LIMITS):
-            raise NotSupported(
-                f"the store {store.url} does not support limits, but tasks have them ({', '.join(self._tasks)}): "
-                "use SQLite, Postgres, Valkey or Redis, or remove concurrency= and rate= from these tasks"
-            )
+        if error := refusal(store, "limits", f"remove concurrency= and rate= from {', '.join(self._tasks)}"):
+            raise error
         buckets = [name for name, limit in self._declared.items() if isinstance(limit.size, Rate) and limit.size.is_bucket]
-        if buckets and not implements(store, "backlogs"):
-            raise NotSupported(
-                f"the store {store.url} does not support `burst` and `cost`: omit them for {buckets[0]!r}, or use another store"
-            )
+        if buckets and (error := refusal(store, "burst and cost", f"omit them for {buckets[0]!r}")):
+            raise error
 
     def partitions(self, task: str, args: str) -> tuple[Partition, ...]:
         """Like `instances`, but raises `BadKey`."""

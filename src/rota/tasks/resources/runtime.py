@@ -4,55 +4,24 @@ from __future__ import annotations
 
 import atexit
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from typing import Any, TypeVar
-
-from msgspec import Struct
 
 from rota._utils.contexts import find_mutable, mutable
 from rota._utils.fork import ForkGuard
 from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
-from rota._utils.threads import in_new_thread
 from rota.errors import ResourceError
 from rota.tasks.resources.environment import Environment, Serves, current, waiting_loops
+from rota.tasks.resources.loans import loan_in_context
 from rota.tasks.resources.resource import Resource
 
 T = TypeVar("T")
 
 
-class _Loan(Struct):
-    events: EventLoop
-    ended: bool = False
-
-
-_loan: ContextVar[_Loan | None] = ContextVar("rota_loan", default=None)
-
-
-@contextmanager
-def lending_loop() -> Iterator[None]:
-    """Offer the running loop to the jobs that other threads run inline on behalf of this block."""
-    loop = running_loop()
-    loan = None if loop is None else _Loan(EventLoop(loop))
-    token = _loan.set(loan)
-    try:
-        yield
-    finally:
-        _loan.reset(token)
-        if loan is not None:
-            loan.ended = True
-
-
-async def run_lending_loop(call: Callable[[], T]) -> T:
-    """Make a call that runs jobs inline in another thread, with its coroutines on the caller's loop."""
-    with lending_loop():
-        return await in_new_thread(call)
-
-
 def caller_left() -> bool:
     """Return whether the coroutine that lent its loop to this inline run has been cancelled."""
-    loan, environment = _loan.get(), current.get()
+    loan, environment = loan_in_context.get(), current.get()
     return loan is not None and loan.ended and environment is not None and environment.events.loop is loan.events.loop
 
 
@@ -133,7 +102,7 @@ class Runtime:
         be blocked until the coroutine returns, as a test's is while it leaves a web framework's test client.
         """
         self._fork.check()
-        loan = _loan.get()
+        loan = loan_in_context.get()
         with self._lock:
             others = [] if loan is None else [each for each in self._kept if _is_on_another_loop(each, loan.events)]
             kept, self._kept = [each for each in self._kept if each not in others], others
@@ -165,7 +134,7 @@ class Runtime:
 
     def _candidates(self) -> Iterator[Environment]:
         """Yield the environments of the caller's loop, of embedded workers on the program's loops, and of Rota's own loop."""
-        if (loan := _loan.get()) is not None and not loan.ended:
+        if (loan := loan_in_context.get()) is not None and not loan.ended:
             yield self._keep(loan.events) if self.resources else Environment(loan.events, self.resources, borrowed=True)
         for environment in list(self._environments):
             if environment.on_end and environment.borrowed and not environment.ended and environment.events.get().is_running():

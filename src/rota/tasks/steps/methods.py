@@ -8,7 +8,7 @@ from contextlib import AbstractContextManager
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, ParamSpec, Protocol, TypeVar, overload
 
-from rota._utils.call_sites import at_caller
+from rota._introspection.call_sites import at_caller
 from rota._utils.clock import Micros
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.spellings import warn_of_step_retry

@@ -40,9 +40,9 @@ def check_app(app: object) -> None:
 def check_kept(app: Rota, task: str | None = None) -> None:
     """Raise `NotSupported` if the app deletes jobs as they finish, because a missing job then proves nothing."""
     tasks = [each for each in app.tasks.values() if task in (None, each.name)]
-    shared = [] if task is not None and tasks else [app.settings.kept]
+    shared = [] if task is not None and tasks else [app._settings.kept]
     if gone := sorted(FINAL - FINAL.intersection(*shared, *(each.kept for each in tasks))):
-        who = "a task" if gone[0] in app.settings.kept else "this app"
+        who = "a task" if gone[0] in app._settings.kept else "this app"
         raise NotSupported(
             f"{who} deletes jobs as soon as they have {' or '.join(gone)} (keep_{gone[0]}=0), so the store does not show "
             "what was enqueued: use rota.testing.fresh_store(app) or the fixture rota_app, which keep them"
@@ -69,7 +69,7 @@ def rows_of(
         return _stored_jobs(app, task, states, parents)
     adapter = sync_adapter(connection, "assert_enqueued")
     try:
-        return run_steps(app.lazy_store.open_for_transaction(), adapter, _find_steps(task, states, parents))
+        return run_steps(app._lazy_store.open_for_transaction(), adapter, _find_steps(task, states, parents))
     except (WrongDatabase, NotSupported):
         callbacks: Callable[[], list[object]] | None = getattr(adapter, "pending_callbacks", None)
         if callbacks is None:
@@ -86,7 +86,7 @@ async def arows_of(
         return await app._client.in_thread(lambda: _stored_jobs(app, task, states, parents))
     adapter = async_adapter(connection, "assert_enqueued")
     return await arun_steps(
-        await app._client.in_thread(app.lazy_store.open_for_transaction), adapter, _find_steps(task, states, parents)
+        await app._client.in_thread(app._lazy_store.open_for_transaction), adapter, _find_steps(task, states, parents)
     )
 
 
@@ -125,8 +125,8 @@ def _as_row(new: NewJob, now: Micros) -> JobRow:
 
 
 def _stored_jobs(app: Rota, task: str | None, states: tuple[State, ...], parents: bool) -> list[JobRow]:
-    if isinstance(app.lazy_store, StoreUnderTest):
-        app.lazy_store.join()
+    if isinstance(app._lazy_store, StoreUnderTest):
+        app._lazy_store.join()
     found: list[JobRow] = []
     page = app.store.find(Filter(states, task=task), _PAGE)
     while page:

@@ -9,7 +9,8 @@ from msgspec.structs import replace
 
 from rota._utils.ids import new_id
 from rota.model import Claimed, ClaimRequest, Failed, JobRow, NewJob, State, Succeeded, Transition
-from rota.model.jobs import FIELDS, Is, fields
+from rota.model.jobs import FIELDS, Envelope, Is, fields
+from rota.rules.messages import inbox_name
 from rota.stores.base import Store
 from rota.testing.contract.helpers import BROKEN, NOW, change, claim, everything, finish, having, join, new, put, row
 from rota.testing.contract.limits.helpers import admit, join_worker, mail
@@ -89,6 +90,13 @@ class EveryField:
             put(store, second)
             expected = second if Is.REPLACED in FIELDS[name].traits else first
             assert getattr(row(store, first.id), name) == getattr(expected, name), name
+
+    def test_a_post_to_a_key_stores_each_option_of_its_job(self, store: Store) -> None:
+        posting = having(store, "post_to_key")
+        for name in set(_OPTIONS) - {"key", "key_waiting", "sequence", "halt"}:
+            job = _with(store, name, key=name)
+            posting.post_to_key(Envelope(job, inbox_name("line"), "1"), 1_000, 0, NOW)
+            assert getattr(row(store, job.id), name) == getattr(job, name), name
 
     @pytest.mark.parametrize("state", [State.RUNNING, State.CANCELLED])
     def test_a_transfer_keeps_each_field(self, store: Store, state: State) -> None:

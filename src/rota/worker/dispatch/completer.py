@@ -29,7 +29,7 @@ from rota.rules.batches import slack_of
 from rota.rules.limits.admission import HORIZON
 from rota.rules.outcomes import is_retained
 from rota.stores.base import Store
-from rota.stores.base.journal import has_links
+from rota.stores.base.steps import has_links
 from rota.stores.fallback import extended
 from rota.stores.shared.completion import has_succeeded, visible_state
 from rota.tasks import events
@@ -59,7 +59,7 @@ class Completer:
         self._store = store
         self._hooks = hooks
         self._history = history
-        self._keeps_successes = is_retained(Succeeded(), app.settings.kept)
+        self._keeps_successes = is_retained(Succeeded(), app._settings.kept)
         self.pending: dict[str, list[EndedAttempt]] = {}
         """Outcomes that have not been sent, by the worker id under which their jobs were claimed."""
         self.writes = 0
@@ -144,10 +144,10 @@ class Completer:
             keep = State.SUCCEEDED in attempt.task.kept if attempt.task.retention else self._keeps_successes
             return Completion(job.id, job.claim, outcome, attempt.took, keep, attempt.permits)
         outcome = final_outcome(attempt, outcome)
-        limits = self._app.limit_registry
+        limits = self._app._limit_registry
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
-        kept = attempt.task.kept if attempt.task else kept_of_unknown(self._store, job.task, self._app.settings.kept)
+        kept = attempt.task.kept if attempt.task else kept_of_unknown(self._store, job.task, self._app._settings.kept)
         spent = attempt.spent
         if attempt.reservation is not None and not attempt.may_have_run and isinstance(outcome, Released | Cancelled):
             # A later refund could return units that have been replenished and that another job has taken.

@@ -89,7 +89,7 @@ class Dispatcher:
         self._shut_out = shut_out
         self.timeouts = Timeouts(slots)
         self.hooks = HookThread(app, store, self.notify)
-        self.history = HistoryRecorder.of(store, app.settings.history, app.now, resends=True)
+        self.history = HistoryRecorder.of(store, app._settings.history, app.now, resends=True)
         self.job_logs = JobLogs(store, slots)
         self._completer = Completer(app, store, self.hooks, self.history)
         self._transactional = TransactionalCompletions(app, store, self._completer)
@@ -98,7 +98,7 @@ class Dispatcher:
         sources = (app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
         is_bounded = slots.queue_slots or slots.prefetch is not None
         self._fetcher = BoundedFetcher(*sources, lambda: self._transactional.attempts) if is_bounded else Fetcher(*sources)
-        limits = app.limit_registry
+        limits = app._limit_registry
         self._prefetch_check = None if limits is None else PrefetchCheck(slots, store, limits, app.now)
         self._plain_claims = PlainClaims(self._fetcher, self._completer, self._send)
         parts = (store, slots, self._fetcher, poller, self._completer)

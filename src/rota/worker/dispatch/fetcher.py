@@ -132,12 +132,12 @@ class Fetcher:
 
     def deliverable(self) -> Mapping[str, tuple[str, int]]:
         """Return the tasks with a limit whose jobs the store may deliver. Such a job must not wait for a slot."""
-        limits = self._app.limit_registry
+        limits = self._app._limit_registry
         return limits.deliverable if self.delivers and limits is not None and self._slots.free else {}
 
     def plain_only(self, request: ClaimRequest, *, when_idle: bool = False) -> ClaimRequest | None:
         """Return the request as a claim of plain jobs, or `None` if only `Store.admit` can serve it."""
-        rotation, limits = request.rotation, self._app.limit_registry
+        rotation, limits = request.rotation, self._app._limit_registry
         if not self.claims_plain or request.skip_tasks or (rotation is not None and rotation.weights):
             return None
         names, tasks = ((), ()) if limits is None else (limits.handover.names, limits.task_names)
@@ -157,7 +157,7 @@ class Fetcher:
         if self._claims_suspended():
             return 0
         requested = self._requested()
-        limits = None if self.claims_plain and self.expects_plain else self._app.limit_registry
+        limits = None if self.claims_plain and self.expects_plain else self._app._limit_registry
         if limits is not None and not self.free_slots() and not self.limit_prefetch.may_prefetch(limits):
             return 0  # a limited job is claimed only when it can start
         if self._hooks.enabled and self._hooks.backlogged:
@@ -243,7 +243,7 @@ class Fetcher:
         if set(map(_fairness_key, claimed)) - {None}:  # from `using`, which no task need declare
             self._poller.turns.saw_key()
         self._prefetch = self._prefetch.with_payloads(sum(map(len, map(_arguments, claimed))), len(claimed))
-        if (limits := self._app.limit_registry) is None or not (permits or limits.key_errors):
+        if (limits := self._app._limit_registry) is None or not (permits or limits.key_errors):
             return [Attempt(job, tasks[job.task], worker) for job in claimed if job.task in tasks]
         return [
             Attempt(job, tasks[job.task], worker, permits.get(job.id, ()), limits.key_errors.pop(job.id, None))

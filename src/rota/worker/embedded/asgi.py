@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from rota.errors import StoreUnavailable
 from rota.tasks.app_protocol import App
-from rota.tasks.resources.runtime import lending_loop
+from rota.tasks.resources.loans import lending_loop
 from rota.worker.embedded.worker import EmbeddedWorker, run_in_thread
 
 if TYPE_CHECKING:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
+from typing import Self
 
 from msgspec import Struct
 
@@ -30,8 +31,28 @@ MAX_ONE_BY_ONE = 50
 """The most sequences, crashing_jobs jobs and tasks with a long wait, that are examined one by one."""
 
 
+class Subject(Enum):
+    """What a kind of problem concerns, which decides who reports it."""
+
+    DEPLOYMENT = auto()
+    """Every check, and the metrics."""
+    THRESHOLD = auto()
+    """Only a check that is given a limit for it."""
+    JOBS = auto()
+    """A check with `jobs=True`."""
+    HANG = auto()
+    """The same, and the metrics."""
+
+
 class ProblemKind(StrEnum):
     """The kinds of problem that `check` reports."""
+
+    _subject: Subject
+
+    def __new__(cls, name: str, subject: Subject = Subject.DEPLOYMENT) -> Self:
+        kind = str.__new__(cls, name)
+        kind._value_, kind._subject = name, subject
+        return kind
 
     SEALED = "sealed"
     """The store is locked by a transfer, in progress or complete, so no job runs."""
@@ -53,9 +74,9 @@ class ProblemKind(StrEnum):
     """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due."""
     SCHEDULE = "schedule"
     """A scheduled run is at least a minute overdue, or no worker is alive to start a new schedule."""
-    WAITING = "waiting"
+    WAITING = "waiting", Subject.THRESHOLD
     """A due job has waited longer than allowed."""
-    PAUSED = "paused"
+    PAUSED = "paused", Subject.THRESHOLD
     """A queue or task has been paused longer than allowed."""
     VERSIONS = "versions"
     """Workers with different Rota versions have been running together for longer than a deploy takes."""
@@ -63,41 +84,34 @@ class ProblemKind(StrEnum):
     """The HTTP API of Rota 0.2 stored jobs as due in the year 2200, and stopped before it gave them their real time."""
     STORE = "store"
     """The store reports a warning."""
-    FAILING = "failing"
+    FAILING = "failing", Subject.JOBS
     """A task's attempts are failing. Like the kinds below, it is reported only by a check with `jobs=True`."""
-    EXPIRING = "expiring"
+    EXPIRING = "expiring", Subject.JOBS
     """Many of a task's jobs expire before they start."""
-    CRASHING = "crashing"
+    CRASHING = "crashing", Subject.JOBS
     """A job kills its workers: several were lost with it, and the last had no other job."""
-    BACKLOG = "backlog"
+    BACKLOG = "backlog", Subject.JOBS
     """A queue's backlog is growing."""
-    SEQUENCE = "sequence"
+    SEQUENCE = "sequence", Subject.JOBS
     """A sequence stands still behind a job that failed."""
-    STOPPED_SCHEDULE = "stopped-schedule"
+    STOPPED_SCHEDULE = "stopped-schedule", Subject.JOBS
     """A schedule's later runs do not succeed, because one job hangs or holds its key."""
-    STRANDED = "stranded"
+    STRANDED = "stranded", Subject.JOBS
     """Followers are still cancelled, although the job that cancelled them has been retried."""
-    STUCK_QUEUE = "stuck-queue"
+    STUCK_QUEUE = "stuck-queue", Subject.HANG
     """A queue has due jobs and live workers, but has not moved for five minutes."""
-    LONG_RUNNING = "long-running"
+    LONG_RUNNING = "long-running", Subject.HANG
     """A job has run far longer than its task usually does."""
-    IGNORED_CANCEL = "ignored-cancel"
+    IGNORED_CANCEL = "ignored-cancel", Subject.HANG
     """A job was cancelled, but is still running."""
 
 
-HANGS = (ProblemKind.STUCK_QUEUE, ProblemKind.LONG_RUNNING, ProblemKind.IGNORED_CANCEL)
-"""The kinds that `rota.admin.health.problems.hangs` finds."""
-JOB_PROBLEMS = (
-    ProblemKind.FAILING,
-    ProblemKind.EXPIRING,
-    ProblemKind.CRASHING,
-    ProblemKind.BACKLOG,
-    ProblemKind.SEQUENCE,
-    ProblemKind.STOPPED_SCHEDULE,
-    ProblemKind.STRANDED,
-    *HANGS,
-)
-"""The kinds that concern the work itself rather than the deployment."""
+def kinds_about(*subjects: Subject) -> tuple[ProblemKind, ...]:
+    return tuple(kind for kind in ProblemKind if kind._subject in subjects)
+
+
+HANGS = kinds_about(Subject.HANG)
+JOB_PROBLEMS = kinds_about(Subject.JOBS, Subject.HANG)
 
 
 class Severity(StrEnum):

@@ -96,7 +96,7 @@ def running(
     app: Rota, change: Change, total: int, *, keep: bool = True, matching: str = "", action: str = ""
 ) -> Iterator[BulkChange]:
     """Yield the engine. If anything stops the block, print how many jobs were changed and how to go on."""
-    bulk = BulkChange(app.store, change, app.settings.kept, app.now, keep=keep, matching=matching)
+    bulk = BulkChange(app.store, change, app._settings.kept, app.now, keep=keep, matching=matching)
 
     def summary() -> str:
         resume = f"; resume with --before {bulk.resume}" if bulk.resume else ""

@@ -90,7 +90,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         in_flight=in_flight,
         load=running_jobs(store).slots(in_flight) if in_flight else {},
         limits=sorted(
-            (limit for limit in list_limits(app.store, app.limit_registry, app.now()) if limit.held),
+            (limit for limit in list_limits(app.store, app._limit_registry, app.now()) if limit.held),
             key=lambda limit: (-limit.held, limit.name, limit.key),
         ),
         failures=previews(store).latest(State.FAILED, _FAILURES),

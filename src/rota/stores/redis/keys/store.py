@@ -8,37 +8,66 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model.lasting_keys import REQUEST_SPAN, KeyName, LastingKey
+from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id
+from rota.stores.redis.transfer.store import current_lock
+from rota.stores.shared import transfer_lock
 
 _MAX_PRUNE_BATCHES = 200
 
 _found = msgpack.Decoder(tuple[Micros, list[str]]).decode
 
 
-def find(client: Client, names: Sequence[KeyName]) -> list[LastingKey]:
-    """`ExtendedStore.find_keys`."""
-    return [_key(member) for batch in batched(names) for member in _found(client.run("find_keys", batch))[1]]
+class RedisKeys(RedisFeature):
+    def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
+        client = self._ready()
+        return [_key(member) for batch in batched(names) for member in _found(client.run("find_keys", batch))[1]]
+
+    def used_keys(self, names: Sequence[KeyName]) -> list[str]:
+        client = self._ready()
+        keys = [key for _, key in names]
+        return [key for batch in batched(keys) for key in msgpack.decode(client.run("used_keys", batch), type=list[str])]
+
+    def scheduled_at(self, due: Micros, limit: int) -> list[str]:
+        client, score = self._ready(), b"%d" % due
+        found = client.send(b"ZRANGEBYSCORE", client.key("scheduled"), score, score, b"LIMIT", b"0", b"%d" % limit)
+        assert isinstance(found, list)
+        return [records.canonical_id(id.decode()) for id in found]
+
+    def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
+        client = self._ready()
+        start = "[{}\0{}\1".format(*after).encode()
+        found = client.send(b"ZRANGEBYLEX", client.key("lasting_keys"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
+        assert isinstance(found, list)
+        return [_key(member.decode()) for member in found]
+
+    def delete_key(self, key: LastingKey) -> None:
+        self._ready().run("delete_key", *key.name, records.compact_id(key.job))
+
+    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+        client = self._ready()
+        for batch in batched(keys):
+            entries = [
+                (
+                    *key.name,
+                    records.compact_id(key.job),
+                    key.created_at,
+                    key.expires_at,
+                    key.digest,
+                    [*map(records.compact_id, key.jobs)],
+                )
+                for key in batch
+            ]
+            while not msgpack.decode(client.run("load_keys", seal, entries), type=bool):
+                transfer_lock.check_held(current_lock(client), seal)
 
 
 def held(client: Client, names: Sequence[KeyName], now: Micros | None) -> set[KeyName]:
     """Return those of these keys that are stored and have not expired."""
     at, members = _found(client.run("find_keys", names, now=now))
     return {key.name for key in map(_key, members) if key.holds_at(at)}
-
-
-def used(client: Client, names: Sequence[KeyName]) -> list[str]:
-    """`ExtendedStore.used_keys`."""
-    keys = [key for _, key in names]
-    return [key for batch in batched(keys) for key in msgpack.decode(client.run("used_keys", batch), type=list[str])]
-
-
-def page(client: Client, limit: int, after: KeyName) -> list[LastingKey]:
-    """`ExtendedStore.list_keys`."""
-    start = "[{}\0{}\1".format(*after).encode()
-    found = client.send(b"ZRANGEBYLEX", client.key("lasting_keys"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
-    assert isinstance(found, list)
-    return [_key(member.decode()) for member in found]
 
 
 def prune(client: Client, now: Micros | None) -> None:

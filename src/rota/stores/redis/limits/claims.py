@@ -30,8 +30,7 @@ from rota.stores.base import Limits
 from rota.stores.base.limits import has_costs
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
-from rota.stores.redis.limits.store import pairs_to_dict
-from rota.stores.redis.records import JobReply
+from rota.stores.redis.records import JobReply, pairs_to_dict
 from rota.stores.shared.chunks import CANDIDATE_BATCH, MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR, first_batch
 from rota.stores.shared.rotation import advance, in_start_order
 
@@ -119,7 +118,7 @@ class Admitter:
         """The last known size overrides. Scripts report when they have changed."""
 
     def admit(self, request: ClaimRequest, limits: Limits, now: Micros | None) -> AdmissionResult:
-        """`Store.admit`. An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
+        """An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
         claims = _ClaimProgress()
         for _ in range(MAX_STEPS):
             if not self._step(request, limits, self._snapshot(limits), claims, now) or claims.starts is not None:
@@ -129,7 +128,6 @@ class Admitter:
     def reserve_starts(
         self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
     ) -> Reserved:
-        """`ExtendedStore.reserve_starts`."""
         needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
         while True:
             snapshot = self._snapshot(limits)
@@ -144,7 +142,6 @@ class Admitter:
     def adjust_costs(
         self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None
     ) -> dict[Partition, int]:
-        """`ExtendedStore.adjust_costs`."""
         changes = [(partition.limit, partition.key, change) for partition, change in units.items()]
         while True:
             snapshot = self._snapshot(limits)

@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec import msgpack
 from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
-from rota.model import Adopted, LimitRow, LimitState
+from rota.model import AdmissionResult, Adopted, Backlog, ClaimRequest, LimitRow, LimitState, Reserved
 from rota.model.limits import KeySize
+from rota.rules.limits.admission import Costs
 from rota.rules.limits.key_text import spellings
+from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Size, read_size
+from rota.stores.base import Limits
 from rota.stores.base.gates import KEY_SIZES
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.feature import RedisFeature, decode_strings
+from rota.stores.redis.limits.claims import Admitter
+from rota.stores.redis.records import pairs_to_dict
+from rota.stores.redis.search import stats
 from rota.stores.redis.transfer import store as transfer
 from rota.stores.shared import transfer_lock
 
@@ -25,55 +32,108 @@ _partitions = msgpack.Decoder(list[_PartitionRow]).decode
 _texts = msgpack.Decoder(list[str | bool]).decode
 _changed = msgpack.Decoder(int | None).decode
 
-
-def backfill_permits(client: Client, jobs: Sequence[Adopted], now: Micros | None) -> None:
-    """`Store.adopt`."""
-    for batch in batched([(records.compact_id(job.id), job.claim, job.places) for job in jobs if job.places]):
-        client.run("backfill_permits", batch, now=now)
+_counted = msgpack.Decoder(tuple[int, list[tuple[str, int, Micros]], bool]).decode
 
 
-def set_limit(client: Client, name: str, size: Size | None, now: Micros | None) -> None:
-    """`Store.set_limit`."""
-    client.run("set_limit", name, None if size is None else f"{size}", now=now)
+class RedisLimits(RedisFeature):
+    _admitter: Admitter | None = None
 
+    def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
+        client = self._ready()
+        self._admitter = self._admitter or Admitter(client)
+        return self._admitter.admit(ask, limits, now)
 
-def overrides(client: Client) -> dict[str, Size]:
-    """`Store.overrides`."""
-    found = client.send(b"HGETALL", client.key("limits"))
-    assert isinstance(found, list)
-    if not found:
-        return {}
-    return {name: read_size(text) for name, text in pairs_to_dict([each.decode() for each in found]).items()}
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
+        self._admitter = self._admitter or Admitter(self._ready())
+        return self._admitter.reserve_starts(jobs, limits, now, costs or {})
 
+    def adjust_costs(
+        self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None = None
+    ) -> dict[Partition, int]:
+        self._admitter = self._admitter or Admitter(self._ready())
+        return self._admitter.adjust_costs(units, paid_at, limits, now)
 
-def set_key_sizes(client: Client, sizes: Sequence[KeySize], now: Micros | None) -> None:
-    """`ExtendedStore.set_key_sizes`."""
-    for batch in batched(sizes):
-        partitions = [(each.name, key) for each in batch for key in spellings(each.key)]
-        client.run("set_key_sizes", batch, partitions, KEY_SIZES.layout, now=now)
+    def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
+        client = self._ready()
+        for batch in batched([(records.compact_id(job.id), job.claim, job.places) for job in jobs if job.places]):
+            client.run("backfill_permits", batch, now=now)
 
+    def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
+        self._ready().run("set_limit", name, None if size is None else f"{size}", now=now)
 
-def find_key_sizes(client: Client, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
-    """`ExtendedStore.find_key_sizes`."""
-    texts = (text for batch in batched(partitions) for text in _texts(client.run("find_key_sizes", batch)))
-    return {each: read_size(text) for each, text in zip(partitions, texts, strict=True) if isinstance(text, str)}
+    def overrides(self) -> dict[str, Size]:
+        client = self._ready()
+        found = client.send(b"HGETALL", client.key("limits"))
+        assert isinstance(found, list)
+        if not found:
+            return {}
+        return {name: read_size(text) for name, text in pairs_to_dict([each.decode() for each in found]).items()}
 
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        client = self._ready()
+        for batch in batched(sizes):
+            partitions = [(each.name, key) for each in batch for key in spellings(each.key)]
+            client.run("set_key_sizes", batch, partitions, KEY_SIZES.layout, now=now)
 
-def list_key_sizes(client: Client, limit: int, after: tuple[str, str]) -> list[KeySize]:
-    """`ExtendedStore.list_key_sizes`."""
-    start = f"({after[0]}\0{after[1]}\1".encode()
-    found = client.send(b"ZRANGEBYLEX", client.key("key_sizes"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
-    assert isinstance(found, list)
-    return [KeySize(*member.decode().split("\0")) for member in found]
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        client = self._ready()
+        texts = (text for batch in batched(partitions) for text in _texts(client.run("find_key_sizes", batch)))
+        return {each: read_size(text) for each, text in zip(partitions, texts, strict=True) if isinstance(text, str)}
 
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        client = self._ready()
+        start = f"({after[0]}\0{after[1]}\1".encode()
+        found = client.send(b"ZRANGEBYLEX", client.key("key_sizes"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
+        assert isinstance(found, list)
+        return [KeySize(*member.decode().split("\0")) for member in found]
 
-def partitions(client: Client) -> list[LimitRow]:
-    """`Store.rooms`. Reads in pages: each row is consistent, but the list is not a snapshot."""
-    rows: list[LimitRow] = []
-    for partition, running, held, started_at, _, closed_until, used, wanted in _scan(client, None):
-        name, _, key = partition.partition("\0")
-        rows.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until, used, wanted))
-    return rows
+    def rooms(self) -> list[LimitRow]:
+        """Reads in pages: each row is consistent, but the list is not a snapshot."""
+        client = self._ready()
+        rows: list[LimitRow] = []
+        for partition, running, held, started_at, _, closed_until, used, wanted in _scan(client, None):
+            name, _, key = partition.partition("\0")
+            rows.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until, used, wanted))
+        return rows
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        client = self._ready()
+        workers = decode_strings(client.run("worker_ids"))
+        ids = {id for worker in workers for id in decode_strings(client.run("permit_holders", worker, name, key))}
+        return [records.canonical_id(id) for id in sorted(ids)[:limit]]
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        return [records.canonical_id(id) for id in decode_strings(self._ready().run("held_jobs", name, key, limit))]
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        """Reads in pages, so the counts are not a snapshot."""
+        client = self._ready()
+        totals: dict[str, Backlog] = {}
+        bands, after = _bands(client, queue), ""
+        while bands:
+            complete, found, ended = _counted(client.run("backlogs", bands[:MAX_PER_SCRIPT], after, MAX_PER_SCRIPT))
+            for key, jobs, oldest in found:
+                before = totals.get(key, Backlog(key, 0, oldest))
+                totals[key] = Backlog(key, before.jobs + jobs, min(before.oldest, oldest))
+            bands, after = bands[complete:], "" if ended else found[-1][0]
+        return sorted(totals.values(), key=lambda backlog: (-backlog.jobs, backlog.key))[:limit]
+
+    def dump_rooms(self, after: LimitState | None, limit: int) -> list[LimitState]:
+        client = self._ready()
+        rows: list[LimitState] = []
+        start = None if after is None else f"{after.name}\0{after.key}"
+        for partition, _, _, started_at, keep_until, closed_until, used, _ in _scan(client, start):
+            if len(rows) == limit:
+                break
+            if started_at is not None or closed_until is not None:
+                name, _, key = partition.partition("\0")
+                rows.append(LimitState(name, key, started_at, keep_until, closed_until, used))
+        return rows
+
+    def load_rooms(self, seal: str, rooms: Sequence[LimitState]) -> int:
+        return load_partitions(self._ready(), seal, rooms)
 
 
 def partition_names(client: Client) -> list[str]:
@@ -97,24 +157,6 @@ def _scan(client: Client, after: str | None) -> Iterator[_PartitionRow]:
         after = page[-1][0]
 
 
-def pairs_to_dict(flat: Sequence[str]) -> dict[str, str]:
-    """Convert a flat list of fields and values, as HGETALL returns it, to a dict."""
-    return dict(zip(flat[::2], flat[1::2], strict=True))
-
-
-def dump_partitions(client: Client, after: LimitState | None, limit: int) -> list[LimitState]:
-    """`Store.dump_rooms`."""
-    rows: list[LimitState] = []
-    start = None if after is None else f"{after.name}\0{after.key}"
-    for partition, _, _, started_at, keep_until, closed_until, used, _ in _scan(client, start):
-        if len(rows) == limit:
-            break
-        if started_at is not None or closed_until is not None:
-            name, _, key = partition.partition("\0")
-            rows.append(LimitState(name, key, started_at, keep_until, closed_until, used))
-    return rows
-
-
 def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitState]) -> int:
     """`Store.load_rooms`."""
     transfer_lock.check_held(transfer.current_lock(client), lock_id)
@@ -124,3 +166,13 @@ def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitStat
             "this store is not sealed for importing limit state: another `rota move` may have completed the transfer"
         )
     return changed
+
+
+def _bands(client: Client, queue: str) -> list[str]:
+    """Return the names of a queue's bands, as `prelude/turns.lua` has them."""
+    bands = {key for _, key in stats.waitlists(client, "queued", [queue])}
+    held = [name for name in stats.names(client, "held") if name.startswith(f"{queue}\0")]
+    for _, key in stats.waitlists(client, "held", held):
+        start, _, partition = key.split("\0", 2)  # the task is between them
+        bands.add(f"{start}\0{partition}")
+    return sorted(bands)

@@ -10,6 +10,7 @@ from msgspec import msgpack
 
 from rota.model.logs import MAX_RUNS, LogRow
 from rota.stores.redis.client import Client, batched
+from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import compact_id
 
 StoredLog = tuple[int, int, str]
@@ -20,16 +21,24 @@ _stored = msgpack.Decoder(StoredLog).decode
 _swept = msgpack.Decoder(tuple[str, int]).decode
 
 
-def save(client: Client, worker: str, logs: Sequence[LogRow]) -> None:
-    for batch in batched(logs):
-        alike = [(*stored, len(list(same))) for stored, same in groupby(batch, _stored_part)]
-        client.run("save_logs", worker, [compact_id(log.job) for log in batch], alike, MAX_RUNS)
+class RedisLogs(RedisFeature):
+    _sweep_cursor = "0"
 
+    def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
+        client = self._ready()
+        for batch in batched(logs):
+            alike = [(*stored, len(list(same))) for stored, same in groupby(batch, _stored_part)]
+            client.run("save_logs", worker, [compact_id(log.job) for log in batch], alike, MAX_RUNS)
 
-def read(client: Client, job: str) -> list[LogRow]:
-    found = client.send(b"HVALS", client.key(f"logs:{compact_id(job)}"))
-    assert isinstance(found, list)
-    return rows(job, map(_stored, found))
+    def logs(self, job: str) -> list[LogRow]:
+        client = self._ready()
+        found = client.send(b"HVALS", client.key(f"logs:{compact_id(job)}"))
+        assert isinstance(found, list)
+        return rows(job, map(_stored, found))
+
+    def sweep_logs(self, limit: int) -> int:
+        self._sweep_cursor, swept = sweep(self._ready(), self._sweep_cursor, limit)
+        return swept
 
 
 def rows(job: str, stored: Iterable[StoredLog]) -> list[LogRow]:

@@ -23,6 +23,7 @@ from rota.model import (
 from rota.stores.base.gates import LASTING_KEYS
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer.store import current_lock
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.schedules import decode_all, encode, revised
@@ -35,99 +36,90 @@ _due = msgpack.Decoder(tuple[int, int | None, list[str | bool]]).decode
 _REVISION_LENGTH = 16
 
 
-def schedules(client: Client, now: Micros | None) -> tuple[Micros, list[ScheduleRow]]:
-    """`Store.schedules`."""
-    present, rows = _schedules(client.run("schedules", now=now))
-    return present, sorted(rows, key=lambda row: (row.task, row.name))
+class RedisSchedules(RedisFeature):
+    def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
+        present, rows = _schedules(self._ready().run("schedules", now=now))
+        return present, sorted(rows, key=lambda row: (row.task, row.name))
 
+    def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+        return msgpack.decode(self._ready().run("put_schedules", list(changes)), type=list[bool]) if changes else []
 
-def put(client: Client, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
-    """`Store.put_schedules`."""
-    return msgpack.decode(client.run("put_schedules", list(changes)), type=list[bool]) if changes else []
-
-
-def enqueue_periodic(
-    client: Client, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None
-) -> Inserted | None:
-    """`Store.fire`."""
-    enqueued, holder = _enqueue_reply(client.run("enqueue_periodic", before, after, records.encode_job(job), now=now))
-    return _inserted(job, holder) if enqueued else None
-
-
-def load(client: Client, lock_id: str, rows: Sequence[ScheduleRow]) -> None:
-    """`Store.load_schedules`."""
-    _load(client, "load_schedules", lock_id, list(rows))
-
-
-def change(client: Client, key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> bool:
-    """`ExtendedStore.change_schedule`."""
-    while True:
-        at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
-        before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
-        after = change(before, at)
-        write: tuple[object, ...] | None
-        if after.stored is None:
-            write = None if text is None else ()
-        else:
-            write = None if after.stored == before.stored else (*_entry(revised(after.stored)), _layout(after.stored))
-        new = None if after.declared == declared else after.declared
-        purge = declared is not None and after.declared is None
-        if write is None and new is None and not purge:
-            return False
-        revision = None if text is None else text[:_REVISION_LENGTH]
-        # Deleting must work in a server that is out of memory.
-        script = "delete_schedule" if write == () and after.declared == declared else "change_schedule"
-        if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, purge, now=now), type=bool):
-            return True
-
-
-def keys(client: Client, limit: int, after: ScheduleKey) -> list[ScheduleKey]:
-    """`ExtendedStore.schedule_keys`."""
-    index, start = client.key("schedule_index"), f"({_field(after)}".encode()
-    found = client.send(b"ZRANGEBYLEX", index, start, b"+", b"LIMIT", b"0", b"%d" % limit)
-    assert isinstance(found, list)
-    return [(task, name) for task, _, name in (field.decode().partition("\0") for field in found)]
-
-
-def stored(client: Client, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
-    """`ExtendedStore.stored_schedules`."""
-    found = []
-    for batch in batched(keys):
-        texts = client.send(b"HMGET", client.key("stored_schedules"), *(_field(key).encode() for key in batch))
-        assert isinstance(texts, list)
-        found += _decoded(texts)
-    return found
-
-
-def due(client: Client, limit: int, skip: int, now: Micros | None) -> DueSchedules:
-    """`ExtendedStore.due_schedules`."""
-    at, next_at, texts = _due(client.run("due_schedules", skip, min(limit, MAX_PER_SCRIPT), now=now))
-    return DueSchedules(at, _decoded(texts), next_at)
-
-
-def enqueue_runs(client: Client, runs: Sequence[ScheduledRun], now: Micros | None) -> dict[ScheduleKey, Inserted | None]:
-    """`ExtendedStore.enqueue_runs`."""
-    sent = [
-        (
-            _field(run.before.key),
-            run.before.revision,
-            *_entry(revised(replace(run.before, state=run.after))),
-            run.job and records.encode_job(run.job),
+    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+        enqueued, holder = _enqueue_reply(
+            self._ready().run("enqueue_periodic", before, after, records.encode_job(job), now=now)
         )
-        for run in runs
-    ]
-    replies = zip(runs, _runs_reply(client.run("enqueue_runs", sent, now=now)), strict=True)
-    return {
-        run.before.key: None if run.job is None else _inserted(run.job, holder)
-        for run, (advanced, holder) in replies
-        if advanced
-    }
+        return _inserted(job, holder) if enqueued else None
 
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        client = self._ready()
+        while True:
+            at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
+            before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
+            after = change(before, at)
+            write: tuple[object, ...] | None
+            if after.stored is None:
+                write = None if text is None else ()
+            else:
+                write = None if after.stored == before.stored else (*_entry(revised(after.stored)), _layout(after.stored))
+            new = None if after.declared == declared else after.declared
+            purge = declared is not None and after.declared is None
+            if write is None and new is None and not purge:
+                return False
+            revision = None if text is None else text[:_REVISION_LENGTH]
+            # Deleting must work in a server that is out of memory.
+            script = "delete_schedule" if write == () and after.declared == declared else "change_schedule"
+            if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, purge, now=now), type=bool):
+                return True
 
-def load_stored(client: Client, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
-    """`ExtendedStore.load_stored_schedules`."""
-    for batch in batched(schedules):
-        _load(client, "load_stored_schedules", lock_id, [(_field(each.key), *_entry(each), _layout(each)) for each in batch])
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        client = self._ready()
+        index, start = client.key("schedule_index"), f"({_field(after)}".encode()
+        found = client.send(b"ZRANGEBYLEX", index, start, b"+", b"LIMIT", b"0", b"%d" % limit)
+        assert isinstance(found, list)
+        return [(task, name) for task, _, name in (field.decode().partition("\0") for field in found)]
+
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        client = self._ready()
+        found = []
+        for batch in batched(keys):
+            texts = client.send(b"HMGET", client.key("stored_schedules"), *(_field(key).encode() for key in batch))
+            assert isinstance(texts, list)
+            found += _decoded(texts)
+        return found
+
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        at, next_at, texts = _due(self._ready().run("due_schedules", skip, min(limit, MAX_PER_SCRIPT), now=now))
+        return DueSchedules(at, _decoded(texts), next_at)
+
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        client = self._ready()
+        sent = [
+            (
+                _field(run.before.key),
+                run.before.revision,
+                *_entry(revised(replace(run.before, state=run.after))),
+                run.job and records.encode_job(run.job),
+            )
+            for run in runs
+        ]
+        replies = zip(runs, _runs_reply(client.run("enqueue_runs", sent, now=now)), strict=True)
+        return {
+            run.before.key: None if run.job is None else _inserted(run.job, holder)
+            for run, (advanced, holder) in replies
+            if advanced
+        }
+
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        for batch in batched(schedules):
+            _load(
+                self._ready(),
+                "load_stored_schedules",
+                seal,
+                [(_field(each.key), *_entry(each), _layout(each)) for each in batch],
+            )
+
+    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+        _load(self._ready(), "load_schedules", seal, list(schedules))
 
 
 def _load(client: Client, script: str, lock_id: str, rows: Sequence[object]) -> None:

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from msgspec import Struct, msgpack
 
 from rota._utils.clock import Micros
-from rota.model import FINAL, Count, State, Throughput, Unfinished
+from rota.model import FINAL, Count, State, Throughput
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 
 _COUNTERS_PER_CALL = 2 * MAX_PER_SCRIPT
@@ -58,42 +58,14 @@ class RunningGroup(NamedTuple):
     oldest: Micros
 
 
-def counts(client: Client) -> list[Count]:
-    """`Store.counts`.
-
-    The numbers come from counters. For unfinished jobs `oldest` is exact, unless 100,000 other jobs in the same index are due
-    earlier. For finished jobs it is approximately the finish time of the oldest one still stored.
-    """
-    return with_oldest(client, *counters(client))
-
-
 def with_oldest(client: Client, stored: Mapping[Group, int], now: Micros, max_scanned: int = _MAX_SCANNED) -> list[Count]:
     """Return these counters with the oldest due time of each, examining about `max_scanned` jobs at most."""
-    dues = _first_dues(client, stored, by_task=True, max_scanned=max_scanned)
+    dues = first_dues(client, stored, by_task=True, max_scanned=max_scanned)
     if any(group.state is State.RUNNING for group in stored):
         for each in running(client):
             group = Group(each.queue, each.task, State.RUNNING)
             dues[group] = min(each.oldest, dues.get(group, each.oldest))
     return [Count(*group, number, dues.get(group, now)) for group, number in stored.items()]
-
-
-def unfinished(client: Client) -> list[Unfinished]:
-    """`Store.unfinished`. Due times are as accurate as in `counts`."""
-    stored, now = counters(client)
-    waiting: dict[Group, int] = {}
-    for (queue, _, state), number in stored.items():
-        if state not in FINAL and state is not State.RUNNING:
-            group = Group(queue, "", state)
-            waiting[group] = waiting.get(group, 0) + number
-    dues = _first_dues(client, waiting, by_task=False)
-    rows = [Unfinished(group.queue, group.state, None, number, dues.get(group, now)) for group, number in waiting.items()]
-    held: dict[tuple[str, str], list[RunningGroup]] = {}
-    for each in running(client):
-        held.setdefault((each.queue, each.worker), []).append(each)
-    for (queue, worker), busy in held.items():
-        jobs, oldest = sum(each.jobs for each in busy), min(each.oldest for each in busy)
-        rows.append(Unfinished(queue, State.RUNNING, worker, jobs, oldest))
-    return rows
 
 
 def running(client: Client) -> list[RunningGroup]:
@@ -186,7 +158,7 @@ class Search(Struct):
         return self.dues if reached is None else dict.fromkeys(self.wanted, reached) | self.dues
 
 
-def _first_dues(client: Client, groups: Iterable[Group], by_task: bool, max_scanned: int = _MAX_SCANNED) -> dict[Group, Micros]:
+def first_dues(client: Client, groups: Iterable[Group], by_task: bool, max_scanned: int = _MAX_SCANNED) -> dict[Group, Micros]:
     """Return the oldest due time of each group, except running ones. Without `by_task`, a group is a queue and a state."""
     searches = _searches(client, groups)
     scanned = 0

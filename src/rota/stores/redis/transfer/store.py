@@ -10,11 +10,11 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
-from rota.model.lasting_keys import LastingKey
 from rota.rules.dependencies import parent_ids, uses_signals
 from rota.stores.redis import records
-from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.logs import store as logs
 from rota.stores.redis.records import JobReply
 from rota.stores.shared import transfer_lock
@@ -29,69 +29,48 @@ _dumped = msgpack.Decoder(
 _loaded = msgpack.Decoder(int | str | None).decode
 
 
-def lock(client: Client, wanted: TransferLock) -> None:
-    """`Store.seal`."""
-    texts = transfer_lock.error_text(wanted), transfer_lock.to_json(wanted)
-    present = _present(client.run("transfer_lock", wanted.id, wanted.run, *texts, wanted.done, wanted.takes_over))
-    transfer_lock.check_acquirable(None if present is None else transfer_lock.from_json(present), wanted)
+class RedisTransfer(RedisFeature):
+    def seal(self, seal: TransferLock) -> None:
+        texts = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
+        present = _present(self._ready().run("transfer_lock", seal.id, seal.run, *texts, seal.done, seal.takes_over))
+        transfer_lock.check_acquirable(None if present is None else transfer_lock.from_json(present), seal)
 
+    def unseal(self, seal: TransferLock) -> bool:
+        return msgpack.decode(self._ready().run("transfer_unlock", transfer_lock.to_json(seal)), type=bool)
 
-def unlock(client: Client, held: TransferLock) -> bool:
-    """`Store.unseal`."""
-    return msgpack.decode(client.run("transfer_unlock", transfer_lock.to_json(held)), type=bool)
+    def sealed(self) -> TransferLock | None:
+        return current_lock(self._ready())
+
+    def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
+        client = self._ready()
+        start = None if after is None else records.compact_id(after)
+        while True:
+            start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
+            if dumped or start is None:
+                return [_exported(client, *each) for each in dumped]
+
+    def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
+        client = self._ready()
+        transfer_lock.check_held(current_lock(client), seal)
+        added: int | str | None = _loaded(client.run("load", seal, [_encode_job(job) for job in jobs], now=now))
+        if isinstance(added, str):
+            holder = records.canonical_id(added)
+            raise StoreError(
+                f"a job cannot be imported because its unique key is held by job {holder} of the same task: cancel or delete "
+                "one of the two"
+            )
+        if added is None:
+            raise StoreError("this store is not sealed for importing jobs: another `rota move` may have completed the transfer")
+        return added
+
+    def declarations(self) -> list[TaskRow]:
+        return records.tasks(self._ready().run("declarations", None))
 
 
 def current_lock(client: Client) -> TransferLock | None:
     """`Store.sealed`."""
     found = client.send(b"HGET", client.key("seal"), b"text")
     return transfer_lock.from_json(found.decode()) if isinstance(found, bytes) else None
-
-
-def dump(client: Client, after: str | None, limit: int) -> list[ExportedJob]:
-    """`Store.dump`."""
-    start = None if after is None else records.compact_id(after)
-    while True:
-        start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
-        if dumped or start is None:
-            return [_exported(client, *each) for each in dumped]
-
-
-def load_keys(client: Client, lock_id: str, keys: Sequence[LastingKey]) -> None:
-    """`ExtendedStore.load_keys`."""
-    for batch in batched(keys):
-        entries = [
-            (
-                *key.name,
-                records.compact_id(key.job),
-                key.created_at,
-                key.expires_at,
-                key.digest,
-                [*map(records.compact_id, key.jobs)],
-            )
-            for key in batch
-        ]
-        while not msgpack.decode(client.run("load_keys", lock_id, entries), type=bool):
-            transfer_lock.check_held(current_lock(client), lock_id)
-
-
-def load(client: Client, id: str, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
-    """`Store.load`."""
-    transfer_lock.check_held(current_lock(client), id)
-    added: int | str | None = _loaded(client.run("load", id, [_encode_job(job) for job in jobs], now=now))
-    if isinstance(added, str):
-        holder = records.canonical_id(added)
-        raise StoreError(
-            f"a job cannot be imported because its unique key is held by job {holder} of the same task: cancel or delete "
-            "one of the two"
-        )
-    if added is None:
-        raise StoreError("this store is not sealed for importing jobs: another `rota move` may have completed the transfer")
-    return added
-
-
-def declarations(client: Client) -> list[TaskRow]:
-    """`Store.declarations`."""
-    return records.tasks(client.run("declarations", None))
 
 
 def _exported(

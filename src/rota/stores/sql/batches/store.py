@@ -1,91 +1,43 @@
-"""Inserts and claims the items of batches, and starts a full batch before its wait is over."""
+"""The operations of `SqlStore` for batches."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros, machine_now
-from rota.model import NEVER, Claimed, Inserted, NewJob
-from rota.model.batches import Group, ItemClaim, group_in
+from rota._utils.clock import Micros, machine_now
+from rota.model import NEVER, Claimed
+from rota.model.batches import Group, ItemClaim
 from rota.rules.queues.pauses import ALL_QUEUES, pause_name
-from rota.stores.base.dialect import Call, Params, Steps
-from rota.stores.shared.chunks import has_options, is_linked
+from rota.stores.base.dialect import Call
 from rota.stores.sql import rows
-from rota.stores.sql.database import Database
-
-_COMMIT_TIME = SECOND // 10
-"""How long an insert is given to commit. An item whose insert takes longer may be found only by a worker's next poll."""
+from rota.stores.sql.batches.items import group_params
+from rota.stores.sql.feature import SqlFeature
 
 
-def claim_items(database: Database, request: ItemClaim, now: Micros | None) -> list[Claimed]:
-    params = {
-        **group_params(request.group, now),
-        "worker": request.worker,
-        "queue": request.queue,
-        "names": [request.queue, pause_name(request.task), ALL_QUEUES],
-        "number": request.attempts,
-        "spared": request.spared,
-        "until": request.due + request.group.wait if request.attempts or request.spared else NEVER,
-        "limit": request.limit,
-        "max_bytes": request.max_bytes,
-        "skip_paused": False,  # `names` covers that
-    }
-    calls: list[Call] = [
-        ("claim_items", params),
-        ("stop_leading", {"worker": request.worker, "ids": list(request.own)}),
-        ("start_full_batch", {**group_params(request.group, now), "job_id": None}),
-    ]
-    claimed = rows.claimed(database.send(calls, durable=False)[0])
-    if database.kind != "sqlite":
-        return claimed
-    latest = machine_now() if now is None else now  # SQLite has read the items before it changed them
-    return [replace(job, due=min(job.due, latest)) for job in claimed]
+class SqlBatches(SqlFeature):
+    def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
+        params = {
+            **group_params(request.group, now),
+            "worker": request.worker,
+            "queue": request.queue,
+            "names": [request.queue, pause_name(request.task), ALL_QUEUES],
+            "number": request.attempts,
+            "spared": request.spared,
+            "until": request.due + request.group.wait if request.attempts or request.spared else NEVER,
+            "limit": request.limit,
+            "max_bytes": request.max_bytes,
+            "skip_paused": False,  # `names` covers that
+        }
+        calls: list[Call] = [
+            ("claim_items", params),
+            ("stop_leading", {"worker": request.worker, "ids": list(request.own)}),
+            ("start_full_batch", {**group_params(request.group, now), "job_id": None}),
+        ]
+        claimed = rows.claimed(self._database.send(calls, durable=False)[0])
+        if self._database.kind != "sqlite":
+            return claimed
+        latest = machine_now() if now is None else now  # SQLite has read the items before it changed them
+        return [replace(job, due=min(job.due, latest)) for job in claimed]
 
-
-def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
-    """Return the one query that inserts a job or an item, or `None` if it has options. It returns a row if it has added it.
-
-    `callers` is true in the caller's transaction, which may commit at any time.
-    """
-    if not has_options(job):
-        return "insert_one", rows.job_params(job, now)
-    group = group_in(job.context)
-    if group is None or has_options(replace(job, context=None)):
-        return None
-    terms = {"group_id": group.id, "many": group.size - 1, "wait": group.wait, "span": NEVER if callers else _COMMIT_TIME}
-    return "insert_item", {**rows.job_params(job, now), **terms}
-
-
-def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
-    """Return the queries that start the full batches of the jobs with these contexts. Each returns the id that it queued.
-
-    That is `leader`, or by default the oldest item.
-    """
-    groups = dict.fromkeys(map(group_in, contexts))
-    return [("start_full_batch", {**group_params(group, now), "job_id": leader}) for group in groups if group and group.wait]
-
-
-class NewItems:
-    """The items of one insert, which may fill their batches."""
-
-    def __init__(self, now: Micros | None) -> None:
-        self._now = now
-        self._groups: dict[Group, list[tuple[tuple[bool, Micros, Micros], str]]] = {}
-
-    def note(self, job: NewJob) -> None:
-        """Remember a job if it is an item."""
-        if (group := group_in(job.context)) is not None and group.wait:
-            self._groups.setdefault(group, []).append(((is_linked(job), job.run_at or 0, job.delay), job.id))
-
-    def start_steps(self, results: Sequence[Inserted]) -> Steps[None]:
-        """Start each full batch with the added item that is likeliest to be able to run. Links must have been stored."""
-        added = {result.id for result in results if not result.existed} if self._groups else ()
-        for group, items in self._groups.items():
-            if own := [item for item in items if item[1] in added]:
-                yield "start_full_batch", {**group_params(group, self._now), "job_id": min(own)[1]}
-
-
-def group_params(group: Group, now: Micros | None) -> Params:
-    return {"group_id": group.id, "many": group.size, "wait": group.wait, "now": now}
+    def count_items(self, group: Group, now: Micros | None = None) -> int:
+        return int(self._database.read("count_items", group_params(group, now))[0][0])

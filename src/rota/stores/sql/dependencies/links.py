@@ -22,7 +22,7 @@ from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
 from rota.stores.base.dialect import Steps, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
-from rota.stores.sql.batches.store import NewItems
+from rota.stores.sql.batches.items import NewItems
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.rows import as_json
 

@@ -15,7 +15,7 @@ from rota.model.workflows import AFTER
 from rota.rules.dependencies import ABANDONED, DELETED, cancel_reason
 from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Call
-from rota.stores.sql.batches.store import start_calls
+from rota.stores.sql.batches.items import start_calls
 from rota.stores.sql.database import Database, Run, Send
 from rota.stores.sql.dependencies.links import NewLink, links_json, new_link
 from rota.stores.sql.messages.envelopes import hand_over

@@ -8,7 +8,7 @@ from rota._utils.clock import Micros
 from rota.model import NewJob
 from rota.rules.keys.debounce import debounced_due
 from rota.stores.base.dialect import Steps
-from rota.stores.sql.batches.store import start_calls
+from rota.stores.sql.batches.items import start_calls
 from rota.stores.sql.rows import as_json
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import NEVER, Inserted, NewJob
@@ -74,7 +74,7 @@ def add_requests(
     return [results[job.id] for job in jobs]
 
 
-def _key(row: Row) -> LastingKey:
+def key_of_row(row: Row) -> LastingKey:
     task, key, job, created_at, expires_at, digest, jobs = row
     return LastingKey(task, key, job, created_at, expires_at, digest, tuple(msgspec.json.decode(jobs)) if jobs else ())
 
@@ -92,7 +92,7 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
         added = {id for (id,) in (yield "reserve_keys", {"entries": entries})}
         left = {name: job for name, job in left.items() if job.id not in added}
         for at, *fields in (yield "find_keys", {"entries": as_json(list(left)), "now": now}) if left else ():
-            key = _key(fields)
+            key = key_of_row(fields)
             id = left[key.name].id
             if key.holds_at(at) or (key.job == id and key.created_at):  # the latter is a repeated insert
                 holders[key.name] = key.job
@@ -105,17 +105,7 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
 def find_steps(names: Sequence[KeyName]) -> Steps[list[LastingKey]]:
     """`ExtendedStore.find_keys`, to run on any connection."""
     found = (yield "find_keys", {"entries": as_json(names), "now": None}) if names else []
-    return [_key(fields) for _, *fields in found]
-
-
-def page(database: Database, limit: int, after: KeyName) -> list[LastingKey]:
-    """`ExtendedStore.list_keys`."""
-    return [_key(row) for row in database.read("list_keys", {"task": after[0], "key": after[1], "limit": limit})]
-
-
-def load(database: Database, lock_id: str, keys: Sequence[LastingKey]) -> None:
-    """`ExtendedStore.load_keys`."""
-    database.under_transfer_lock(lock_id, lambda run: run("load_keys", {"entries": as_json([astuple(key) for key in keys])}))
+    return [key_of_row(fields) for _, *fields in found]
 
 
 def prune(database: Database, now: Micros | None) -> None:

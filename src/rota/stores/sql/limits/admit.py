@@ -18,7 +18,6 @@ from rota.rules.limits.admission import (
     Candidate,
     Costs,
     Usage,
-    adjust,
     admit,
     size_of,
     starts_until,
@@ -92,25 +91,6 @@ def reserve_starts(
         return locked.reserved(admission.starts, sizes)
 
     return database.fast_transaction(reserve)
-
-
-def adjust_costs(
-    database: Database, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None
-) -> dict[Partition, int]:
-    """Implement `ExtendedStore.adjust_costs`."""
-    context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
-
-    def apply(send: Send, commit: Send) -> dict[Partition, int]:
-        sizes, locked = lock_partitions(context, units, 1, send)
-        after, granted = {}, {}
-        for partition, usage in locked.usage.items():
-            rate = size_of(partition, sizes, usage)
-            assert isinstance(rate, Rate)
-            after[partition], granted[partition] = adjust(rate, usage, units[partition], paid_at, locked.now)
-        commit(partition_update_calls(locked, sizes, after, (), (), reserves=True))
-        return granted
-
-    return database.fast_transaction(apply)
 
 
 def _has_work(database: Database, context: AdmissionContext) -> bool:

@@ -2,34 +2,116 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
 
+import msgspec
+
 from rota._utils.clock import Micros
-from rota.model.admin import PruneRule
-from rota.stores.sql import transitions
-from rota.stores.sql.database import Database
+from rota.model import NEVER, State
+from rota.model.admin import PrunePosition, PruneRule
+from rota.stores.sql import rows, transitions
+from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.keys import lasting as lasting_keys
 
 _WINDOW = 10_000
 """About the most jobs that one query examines."""
 
+_PARTITIONS_PER_JOB = 20
+"""Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
+_MAX_PRUNE_BATCHES = 50
+"""Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
+_KEPT_PAGE = 1_000
+_MAX_KEPT_PAGES = 50
 
-def prune_tasks(
-    database: Database, rule: PruneRule, since: Micros, limit: int, now: Micros | None, dry_run: bool
-) -> tuple[int, Micros]:
-    """Implement `ExtendedStore.prune_tasks`."""
-    total = 0
-    terms = {"state": rule.state.value, "age": rule.age, "names": list(rule.tasks), "others": rule.others, "now": now}
-    while total < limit:
-        [(until, examined)] = database.read("prune_window", terms | {"since": since, "limit": _WINDOW})
-        if not examined:
-            break
-        params = terms | {"since": since, "until": until, "limit": limit - total}
-        if (found := database.read("count_in_window", params)[0][0]) and not dry_run:
-            prune = partial(transitions.prune, params=params, query="prunable_in_window")
-            times = database.transaction(prune, index_scans=True)
-            if len(times) < found:  # the limit is reached, or another process is deleting the rest
-                return total + len(times), max(times) if total + len(times) == limit else since
-        total, since = total + found, until + 1
-        if examined < _WINDOW:
-            break
-    return min(total, limit), since
+
+class SqlRetention(SqlFeature):
+    _pruned_until: dict[State, Micros]
+    _last_kept = ""
+    """Where the next search for unused kept outcomes begins."""
+
+    def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
+        deleted, left = dict.fromkeys(ages, 0), limit
+        for state, age in ages.items():
+            if left > 0:
+                deleted[state] = self._prune_state(state, age, left, now)
+                left -= deleted[state]
+        self._prune_kept_outcomes()
+        for _ in range(_MAX_PRUNE_BATCHES):
+            if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
+                break
+            self._database.send([("prune_partitions", {"limit": _PARTITIONS_PER_JOB * limit, "now": now})], durable=False)
+        [(recheck_too_late, schedules_expired, keys_expired)] = self._database.read("maintenance_due", {"now": now})
+        if keys_expired:
+            lasting_keys.prune(self._database, now)
+        if schedules_expired:
+            self._database.send([("prune_schedules", {"now": now})], durable=False)
+        if recheck_too_late:
+            self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
+        return deleted
+
+    def _prune_state(self, state: State, age: Micros, limit: int, now: Micros | None) -> int:
+        """Delete up to `limit` jobs. After a full batch, start where it ended: an old snapshot keeps its index entries."""
+        database, deleted = self._database, 0
+        for since in dict.fromkeys([self._pruned_until.pop(state, -NEVER), -NEVER]):
+            params = {"state": state.value, "age": age, "since": since, "now": now, "limit": limit - deleted}
+            if database.reads_before_locking and not database.read("prunable_ids", params | {"limit": 1}):
+                continue
+            # The statistics of a fast-growing table lag behind, and would make each batch read all finished jobs.
+            times = database.transaction(partial(transitions.prune, params=params), index_scans=True)
+            deleted += len(times)
+            if deleted == limit:
+                self._pruned_until[state] = max(times)
+                break
+        return deleted
+
+    def retentions(self) -> dict[str, dict[State, Micros]]:
+        return {name: rows.retention(text) for name, text in self._database.read("retentions", {})}
+
+    def prune_tasks(
+        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+    ) -> tuple[int, Micros]:
+        """Implement `ExtendedStore.prune_tasks`."""
+        database = self._database
+        total = 0
+        terms = {"state": rule.state.value, "age": rule.age, "names": list(rule.tasks), "others": rule.others, "now": now}
+        while total < limit:
+            [(until, examined)] = database.read("prune_window", terms | {"since": since, "limit": _WINDOW})
+            if not examined:
+                break
+            params = terms | {"since": since, "until": until, "limit": limit - total}
+            if (found := database.read("count_in_window", params)[0][0]) and not dry_run:
+                prune = partial(transitions.prune, params=params, query="prunable_in_window")
+                times = database.transaction(prune, index_scans=True)
+                if len(times) < found:  # the limit is reached, or another process is deleting the rest
+                    return total + len(times), max(times) if total + len(times) == limit else since
+            total, since = total + found, until + 1
+            if examined < _WINDOW:
+                break
+        return min(total, limit), since
+
+    def prune_positions(self) -> dict[str, PrunePosition]:
+        found = self._database.read("prune_positions", {})
+        return msgspec.json.decode(found[0][0], type=dict[str, PrunePosition]) if found else {}
+
+    def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None:
+        self._database.send([("save_prune_positions", {"progress": rows.as_json(positions)})], durable=False)
+
+    def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
+        return {
+            state: self._database.read("prunable", {"state": state.value, "age": age, "now": now})[0][0]
+            for state, age in ages.items()
+        }
+
+    def _prune_kept_outcomes(self) -> None:
+        """Delete kept outcomes whose last follower is gone. A call stops at a page without any, and the next goes on there.
+
+        They cannot be deleted with that follower, because a trigger deletes the links of a job that is not kept.
+        """
+        for _ in range(_MAX_KEPT_PAGES):
+            page = self._database.read("kept_page", {"name": self._last_kept, "limit": _KEPT_PAGE})
+            self._last_kept = page[-1][0] if len(page) == _KEPT_PAGE else ""
+            if unused := [name for name, followed in page if not followed]:
+                self._database.send([("delete_kept", {"names": unused})], durable=False)
+            if not (unused and self._last_kept):
+                return

@@ -20,45 +20,74 @@ from rota.model import (
 )
 from rota.stores.base.dialect import Call, Params, Steps
 from rota.stores.shared.schedules import decode_all, encode, revised
-from rota.stores.sql.database import Database, Run, run_steps
+from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.insert import add, key_order
 from rota.stores.sql.rows import as_json
 
 
-def schedules(database: Database, now: Micros | None) -> tuple[Micros, list[ScheduleRow]]:
-    """`Store.schedules`."""
-    found = database.read("schedules", {"now": now})
-    return found[0][0], [ScheduleRow(*fields) for _, *fields in sorted(found, key=tuple) if fields[0] is not None]
+class SqlSchedules(SqlFeature):
+    def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
+        found = self._database.read("schedules", {"now": now})
+        return found[0][0], [ScheduleRow(*fields) for _, *fields in sorted(found, key=tuple) if fields[0] is not None]
 
+    def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
+        return [bool(done) for done in self._database.send([_swap(*change) for change in changes])] if changes else []
 
-def put(database: Database, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
-    """`Store.put_schedules`."""
-    return [bool(done) for done in database.send([_swap(*change) for change in changes])] if changes else []
+    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+        return self._database.transaction(lambda run: add(run, [job], now)[0] if run(*_swap(before, after)) else None)
 
+    def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
+        return self._database.transaction(lambda run: run_steps(run, change_steps(key, change, now)), index_scans=True)
 
-def fire(database: Database, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None) -> Inserted | None:
-    """`Store.fire`."""
-    return database.transaction(lambda run: add(run, [job], now)[0] if run(*_swap(before, after)) else None)
+    def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
+        return [
+            (task, name)
+            for task, name in self._database.read("schedule_keys", {"task": after[0], "name": after[1], "limit": limit})
+        ]
 
+    def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
+        return (
+            decode_all(text for (text,) in self._database.read("stored_schedules", {"entries": as_json(keys)})) if keys else []
+        )
 
-def load(database: Database, lock_id: str, rows: Sequence[ScheduleRow]) -> None:
-    """`Store.load_schedules`."""
+    def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
+        found = self._database.read("due_schedules", {"limit": limit, "many": skip, "now": now})
+        schedules = decode_all(text for *_, text in found if text is not None)
+        return DueSchedules(found[0][0], sorted(schedules, key=lambda each: each.state.next_at), found[0][1])
 
-    def write(run: Run) -> None:
-        for row in rows:
-            run("delete_schedule", {"task": row.task, "name": row.name})
-            run("add_schedule", asdict(row))
+    def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
+        advanced = [(run, revised(replace(run.before, state=run.after))) for run in runs]
+        entries = [(*new.key, run.before.revision, new.state.next_at, new.revision, encode(new)) for run, new in advanced]
 
-    database.under_transfer_lock(lock_id, write)
+        def write(query: Run) -> dict[ScheduleKey, Inserted | None]:
+            swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
+            done = [run for run, new in advanced if new.revision in swapped]
+            jobs = sorted((run.job for run in done if run.job is not None), key=key_order)
+            inserted = dict(zip((job.id for job in jobs), add(query, jobs, now) if jobs else (), strict=True))
+            return {run.before.key: None if run.job is None else inserted[run.job.id] for run in done}
 
+        return self._database.transaction(write, index_scans=True)
 
-def change(database: Database, key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> bool:
-    """`ExtendedStore.change_schedule`."""
-    return database.transaction(lambda run: run_steps(run, change_steps(key, change, now)), index_scans=True)
+    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+        def write(run: Run) -> None:
+            for columns in map(_columns, schedules):
+                if not run("add_stored_schedule", columns):
+                    run("update_stored_schedule", columns)
+
+        self._database.under_transfer_lock(seal, write)
+
+    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+        def write(run: Run) -> None:
+            for row in schedules:
+                run("delete_schedule", {"task": row.task, "name": row.name})
+                run("add_schedule", asdict(row))
+
+        self._database.under_transfer_lock(seal, write)
 
 
 def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Steps[bool]:
-    """The steps of `change`, to run on any connection. No worker can enqueue a run until their transaction ends."""
+    """The steps of `change_schedule`, to run on any connection. No worker can enqueue a run until their transaction ends."""
     named = {"task": key[0], "name": key[1]}
     while True:
         texts = [text for (text,) in (yield "lock_stored_schedule", named)]
@@ -81,49 +110,6 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
             return False
         yield "notify_enqueued", {}
         return True
-
-
-def keys(database: Database, limit: int, after: ScheduleKey) -> list[ScheduleKey]:
-    """`ExtendedStore.schedule_keys`."""
-    return [(task, name) for task, name in database.read("schedule_keys", {"task": after[0], "name": after[1], "limit": limit})]
-
-
-def stored(database: Database, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
-    """`ExtendedStore.stored_schedules`."""
-    return decode_all(text for (text,) in database.read("stored_schedules", {"entries": as_json(keys)})) if keys else []
-
-
-def due(database: Database, limit: int, skip: int, now: Micros | None) -> DueSchedules:
-    """`ExtendedStore.due_schedules`."""
-    found = database.read("due_schedules", {"limit": limit, "many": skip, "now": now})
-    schedules = decode_all(text for *_, text in found if text is not None)
-    return DueSchedules(found[0][0], sorted(schedules, key=lambda each: each.state.next_at), found[0][1])
-
-
-def enqueue_runs(database: Database, runs: Sequence[ScheduledRun], now: Micros | None) -> dict[ScheduleKey, Inserted | None]:
-    """`ExtendedStore.enqueue_runs`."""
-    advanced = [(run, revised(replace(run.before, state=run.after))) for run in runs]
-    entries = [(*new.key, run.before.revision, new.state.next_at, new.revision, encode(new)) for run, new in advanced]
-
-    def write(query: Run) -> dict[ScheduleKey, Inserted | None]:
-        swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
-        done = [run for run, new in advanced if new.revision in swapped]
-        jobs = sorted((run.job for run in done if run.job is not None), key=key_order)
-        inserted = dict(zip((job.id for job in jobs), add(query, jobs, now) if jobs else (), strict=True))
-        return {run.before.key: None if run.job is None else inserted[run.job.id] for run in done}
-
-    return database.transaction(write, index_scans=True)
-
-
-def load_stored(database: Database, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
-    """`ExtendedStore.load_stored_schedules`."""
-
-    def write(run: Run) -> None:
-        for columns in map(_columns, schedules):
-            if not run("add_stored_schedule", columns):
-                run("update_stored_schedule", columns)
-
-    database.under_transfer_lock(lock_id, write)
 
 
 def _columns(schedule: StoredSchedule) -> Params:

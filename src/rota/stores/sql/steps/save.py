@@ -9,7 +9,7 @@ from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Params, Row, Steps
-from rota.stores.base.journal import has_page, pages
+from rota.stores.base.steps import has_page, pages
 from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Run, Send, run_steps
 from rota.stores.sql.dependencies.links import link_children

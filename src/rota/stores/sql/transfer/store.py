@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from operator import itemgetter
 
 from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
-from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State
+from rota.model import FINAL, AttemptRow, ExportedJob, Failure, LimitState, Link, Permits, Start, State, TaskRow, TransferLock
 from rota.model.logs import LogRow
 from rota.rules.dependencies import parent_ids, uncounted
 from rota.rules.messages import envelope_name
@@ -16,7 +17,9 @@ from rota.stores.base.gates import ENVELOPES
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import batches
+from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.gate import require_steps
+from rota.stores.sql.messages import envelopes
 from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sql.steps.save import kept_outcome, link
 
@@ -26,6 +29,28 @@ _MAX_BATCH_CHARACTERS = 8 * 1024 * 1024
 """Approximate maximum size of one exported batch. A single job may exceed it."""
 _MIN_ID = "00000000-0000-0000-0000-000000000000"
 """Sorts before every job id."""
+
+
+class SqlTransfer(SqlFeature):
+    def seal(self, seal: TransferLock) -> None:
+        self._database.acquire_transfer_lock(seal)
+        if seal.leaving and not seal.done:
+            envelopes.hand_over_for_transfer(self._database, seal.id)
+
+    def unseal(self, seal: TransferLock) -> bool:
+        return self._database.release_transfer_lock(seal)
+
+    def sealed(self) -> TransferLock | None:
+        return self._database.current_transfer_lock()
+
+    def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
+        return dump(self._database.read, after, limit)
+
+    def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
+        return self._database.under_transfer_lock(seal, lambda run: load(run, jobs, now))
+
+    def declarations(self) -> list[TaskRow]:
+        return [rows.task(row) for row in sorted(self._database.read("declarations", {}), key=itemgetter(0))]
 
 
 def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:

@@ -10,8 +10,8 @@ from rota.model import Again, Claimed, Failed, Link, Outcome, Snoozed, State, Su
 from rota.model.signal_waits import SignalWait
 from rota.rules.steps.names import ERROR, GATHER, SIGNAL, STREAM, stored_name
 from rota.stores.base import ExtendedStore, Store
-from rota.stores.base.extended import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.base.gates import SIGNALS
+from rota.stores.base.search import DETAIL_LENGTH, PREVIEW_LENGTH
 from rota.stores.fallback import extended
 from rota.testing.contract.dependencies.helpers import after, is_waiting, settle
 from rota.testing.contract.helpers import (

@@ -21,10 +21,11 @@ end
 
 -- Post a message to the holder of its key, or else to a new job. Returns a `Posted` and that job's id.
 function Messages.deliver(envelope, max_size)
-  local new = envelope.job
+  local new, copied = envelope.job, {}
+  for name, field in pairs({--[[OPTIONS]]}) do copied[field] = new[name] or nil end
   local id = add_one({
     envelope.id, new.task, new.queue, new.args, new.priority, new.run_at, new.delay, new.max_attempts, new.key, false, new.context,
-    nil, new.expires, new.expires_at, nil, nil, nil, nil, {[FAIR] = new.fair},
+    nil, new.expires, new.expires_at, nil, nil, nil, nil, copied,
   }) or envelope.id
   flush()
   return Messages.append(id, load(id), envelope.inbox, envelope.value, max_size, envelope.posted, envelope), id

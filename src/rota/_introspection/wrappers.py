@@ -17,7 +17,7 @@ from inspect import CO_COROUTINE, Parameter, Signature
 from types import FunctionType
 from typing import Any
 
-from rota._utils.source import nodes_of
+from rota._introspection.source import nodes_of
 
 _ALL = sys.maxsize
 _VARIADIC = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)

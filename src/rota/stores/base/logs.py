@@ -1,0 +1,31 @@
+"""The store role for the logs of jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from rota.model.logs import LogRow
+
+
+class LogOperations(Protocol):
+    """The logs of jobs."""
+
+    def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
+        """Add or replace the logs of runs. Empty data deletes one. Like a claim, this need not survive a crash of the store.
+
+        A log is ignored unless this is its job's last claim, and no other worker has or has finished it. A job keeps its last
+        `MAX_RUNS` logs. They are deleted and pruned with it, and `dump` and `load` transfer `ExportedJob.logs`.
+        """
+        ...
+
+    def logs(self, job: str) -> list[LogRow]:
+        """Return the logs of a job's runs, oldest first."""
+        ...
+
+    def sweep_logs(self, limit: int) -> int:
+        """Examine about `limit` logs, and delete those whose job an earlier release has deleted. The next call goes on there.
+
+        Returns the number of such jobs.
+        """
+        ...

@@ -1,0 +1,87 @@
+"""The store role for finding and counting jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Protocol
+
+from rota._utils.clock import Micros
+from rota.model import AttemptRow, Count, Filter, JobRow, Link, State
+from rota.model.queries import FailedJob, UnfinishedCount
+
+PREVIEW_LENGTH = 2_000
+"""The characters of a large value that a listing reads."""
+DETAIL_LENGTH = 50_000
+"""The characters of a large value that the page of one job reads."""
+
+
+class Reader(Protocol):
+    """The reads whose results may hold many large values."""
+
+    def get(self, ids: Sequence[str]) -> list[JobRow]: ...
+
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]: ...
+
+    def latest(self, state: State, limit: int) -> list[JobRow]: ...
+
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]: ...
+
+    def steps(self, job: str) -> list[Link]: ...
+
+
+class SearchOperations(Protocol):
+    """Counts, scans and reads whose cost is bounded."""
+
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        """Count unfinished jobs by queue, task and state. Reads no finished job.
+
+        `jobs` is exact. `oldest` may be too early for a task whose jobs all wait behind 10,000 others, and `overdue` may be an
+        estimate once more than 10,000 jobs are overdue.
+        """
+        ...
+
+    def finished_counts(self) -> list[Count]:
+        """Count finished jobs by queue, task and state, reading a bounded number of them. `oldest` is approximate."""
+        ...
+
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        """Yield ids below `before` in descending order, each with whether its job has the filter's state, queue and task.
+
+        Jobs that do not match may be left out. The store is read in bounded steps as the iterator advances, and nothing is held
+        between steps, so the caller may stop at any point. The filter's key and worker are not tested.
+        """
+        ...
+
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job must have used an attempt."""
+        ...
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        """Return the exception type of each job's last unsuccessful attempt, by id. Jobs without one are left out."""
+        ...
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        """Return up to `limit` failed jobs, most recently failed first."""
+        ...
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        """Return up to `limit` waiting jobs whose last attempt failed and that have not been retried by hand since.
+
+        Reads no finished job. A store without an index for them may examine only the `limit` scheduled jobs that are due first,
+        and as many that are due already.
+        """
+        ...
+
+    def preview_reader(self) -> Reader:
+        """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
+        ...
+
+    def job_detail(self, id: str) -> JobRow | None:
+        """Return a job, or `None`. Its arguments, context and result may lack their end, but keep more than `DETAIL_LENGTH`."""
+        ...
+
+    def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        """Return a job's last `limit` unsuccessful attempts, oldest first, and the number of earlier ones."""
+        ...

@@ -1,0 +1,74 @@
+"""The operations of `RedisStore` for dependencies and sequences."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
+from rota.model.workflows import VERSION_LINK, version_link
+from rota.stores.redis.client import MAX_PER_SCRIPT
+from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.dependencies.links import read_counters
+from rota.stores.redis.feature import RedisFeature
+from rota.stores.redis.records import canonical_id, compact_id
+
+_unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
+
+
+class RedisDependencies(RedisFeature):
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        if name == VERSION_LINK:
+            return [version_link(job, row.version) for row in self.get([job]) if row.version is not None]
+        return workflows.links(self._ready(), job, limit, name, after)
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        client = self._ready()
+        key = client.key(f"followers:{compact_id(parent)}")
+        found: list[str] = []
+        while len(found) < limit:
+            last = found[-1] if found else after
+            start = b"-" if last is None else b"(%b\xff" % compact_id(last).encode()  # no link's field has this byte
+            members = client.send(b"ZRANGEBYLEX", key, start, b"+", b"LIMIT", b"0", b"%d" % (limit - len(found)))
+            assert isinstance(members, list)
+            if not members:
+                break
+            found += dict.fromkeys(canonical_id(member[:32].decode()) for member in members)
+        return found
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        client = self._ready()
+        found = {}
+        for id, counters in zip(ids, read_counters(client, ids), strict=True):
+            chosen = [counts for each, counts in counters.items() if name in (None, each)]
+            total, succeeded, failed = (sum(each.get(kind, 0) for each in chosen) for kind in ("total", "succeeded", "failed"))
+            if total:
+                found[id] = Waiting(total, succeeded, failed, total - succeeded - failed)
+        return found
+
+    def halted_job(self, sequence: str) -> JobRow | None:
+        return next((row for row in self.get(workflows.first_in_sequence(self._ready(), sequence)) if row.halted), None)
+
+    def kept_outcome(self, parent: str) -> KeptOutcome | None:
+        return next(iter(workflows.kept_outcomes(self._ready(), [parent])), None)
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        return self._select("followed", ids)
+
+    def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
+        client = self._ready()
+        work: defaultdict[tuple[str, str, str], list[tuple[int, Micros]]] = defaultdict(list)
+        more, offset = True, 0
+        while more:
+            more, rows = _unsettled(client.run("count_unsettled", offset, MAX_PER_SCRIPT, now=now))
+            offset += MAX_PER_SCRIPT
+            for id, queue, task, since, links in rows:
+                work[id, queue, task].append((links, since))
+        groups: defaultdict[tuple[str, str], list[Micros]] = defaultdict(list)
+        for (_, queue, task), items in work.items():
+            if len(items) >= min(links for links, _ in items):
+                groups[queue, task].append(max(since for _, since in items))
+        return [Count(queue, task, State.SCHEDULED, len(times), min(times)) for (queue, task), times in groups.items()]

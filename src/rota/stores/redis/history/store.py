@@ -1,0 +1,50 @@
+"""The operations of `RedisStore` for the history and other series."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError
+from rota.model import HistoryRange, HistoryRow
+from rota.stores.redis.feature import RedisFeature
+from rota.stores.redis.transfer import store as transfer
+from rota.stores.shared import transfer_lock
+
+
+class RedisHistory(RedisFeature):
+    def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
+        reply = self._ready().run("read_history", _history_ranges(ranges), now=now)
+        present, found = msgpack.decode(reply, type=tuple[int, list[list[str]]])
+        rows = []
+        for wanted, members in zip(ranges, found, strict=True):
+            for member in members:
+                position, _, data = member.partition(":")
+                rows.append(HistoryRow(wanted.series, int(position), data))
+        return present if now is None else now, rows
+
+    def put_history(self, row: HistoryRow) -> int:
+        return msgpack.decode(self._ready().run("put_history", _history_rows([row])), type=int)
+
+    def swap_history(
+        self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
+    ) -> bool:
+        reply = self._ready().run("swap_history", expected, _history_ranges(delete), _history_rows([version, *put]))
+        return msgpack.decode(reply, type=bool)
+
+    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        client = self._ready()
+        transfer_lock.check_held(transfer.current_lock(client), seal)
+        if not msgpack.decode(client.run("load_history", seal, _history_ranges(delete), _history_rows(put)), type=bool):
+            raise StoreError("this store is not locked for importing history: another `rota move` may have finished")
+
+
+def _history_ranges(ranges: Sequence[HistoryRange]) -> list[tuple[str, str, str]]:
+    """Positions travel as text, which Lua cannot round."""
+    return [(each.series, str(each.first), str(each.last)) for each in ranges]
+
+
+def _history_rows(rows: Sequence[HistoryRow]) -> list[tuple[str, str, str]]:
+    return [(row.series, str(row.position), row.data) for row in rows]

@@ -1,0 +1,71 @@
+"""The operations of `RedisStore` for pruning."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping
+
+from msgspec import json, msgpack
+
+from rota._utils.clock import Micros, monotonic
+from rota.model import FINAL, RepairProgress, State
+from rota.model.admin import PrunePosition, PruneRule
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT
+from rota.stores.redis.feature import RedisFeature
+from rota.stores.redis.jobs import transitions
+from rota.stores.redis.jobs.transitions import decode_counts
+from rota.stores.redis.keys import store as redis_keys
+from rota.stores.redis.limits import store as limit_state
+from rota.stores.redis.repair import Repair
+
+_MAINTENANCE_INTERVAL = 10.0
+"""Seconds between checks for damage and unused partitions while pruning works through a backlog."""
+_pruned_tasks = msgpack.Decoder(tuple[int, bool, Micros, int]).decode
+
+
+class RedisRetention(RedisFeature):
+    _repair: Repair
+    _maintain_by = 0.0
+
+    def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
+        deleted = transitions.prune(self._ready(), ages, limit, now)
+        is_behind = 0 < limit <= sum(deleted.values())
+        if not is_behind or monotonic() >= self._maintain_by:  # these take more round trips than the batch
+            self._maintain_by = monotonic() + _MAINTENANCE_INTERVAL
+            limit_state.prune_partitions(self._client, now)
+            redis_keys.prune(self._client, now)
+            self._repair.advance(now)
+        return deleted
+
+    def mend(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
+        self._ready()
+        return self._repair.run_to_end(now)
+
+    def retentions(self) -> dict[str, dict[State, Micros]]:
+        found = self._ready().send(b"HGETALL", self._client.key("task_retention"))
+        assert isinstance(found, list)
+        return {name.decode(): records.retention(text) for name, text in zip(found[::2], found[1::2], strict=True)}
+
+    def prune_tasks(
+        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+    ) -> tuple[int, Micros]:
+        total, offset, more, tasks = 0, 0, True, dict.fromkeys(rule.tasks, True)
+        while more and total < limit:
+            terms = (since, tasks, rule.others, dry_run, limit - total)
+            reply = self._ready().run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *terms, now=now)
+            count, more, since, offset = _pruned_tasks(reply)
+            total += count
+        return total, since
+
+    def prune_positions(self) -> dict[str, PrunePosition]:
+        found = self._ready().send(b"GET", self._client.key("pruning"))
+        return json.decode(found, type=dict[str, PrunePosition]) if isinstance(found, bytes) else {}
+
+    def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None:
+        self._ready().run("save_prune_positions", json.encode(positions).decode())
+
+    def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
+        client = self._ready()
+        wanted = [(state, age) for state, age in ages.items() if state in FINAL]
+        counts = decode_counts(client.run("prunable", [(state.value, age) for state, age in wanted], now=now))
+        return dict(zip([state for state, _ in wanted], counts, strict=True))

@@ -1,0 +1,139 @@
+"""The operations of `RedisStore` for finding and counting jobs."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, islice
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.feature import RedisFeature
+from rota.stores.redis.records import canonical_id, compact_id
+from rota.stores.redis.search import find as search
+from rota.stores.redis.search import reads, stats
+from rota.stores.redis.search.reads import index_pages
+from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
+
+_error_types = msgpack.Decoder(list[tuple[str, str]]).decode
+_failures = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
+
+_MAX_COUNTED = 10 * MAX_PER_SCRIPT
+"""Maximum number of jobs examined for the oldest due times, and again for the overdue counts."""
+_overdue = msgpack.Decoder(tuple[int, list[tuple[str, str, int]]]).decode
+
+
+class RedisSearch(RedisFeature):
+    def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
+        return search.find(self._ready(), which, limit, before)
+
+    def counts(self) -> list[Count]:
+        """`Store.counts`.
+
+        The numbers come from counters. For unfinished jobs `oldest` is exact, unless 100,000 other jobs in the same index
+        are due earlier. For finished jobs it is approximately the finish time of the oldest one still stored.
+        """
+        client = self._ready()
+        return with_oldest(client, *counters(client))
+
+    def unfinished(self) -> list[Unfinished]:
+        """Due times are as accurate as in `counts`."""
+        client = self._ready()
+        stored, now = counters(client)
+        waiting: dict[Group, int] = {}
+        for (queue, _, state), number in stored.items():
+            if state not in FINAL and state is not State.RUNNING:
+                group = Group(queue, "", state)
+                waiting[group] = waiting.get(group, 0) + number
+        dues = first_dues(client, waiting, by_task=False)
+        rows = [Unfinished(group.queue, group.state, None, number, dues.get(group, now)) for group, number in waiting.items()]
+        held: dict[tuple[str, str], list[RunningGroup]] = {}
+        for each in running(client):
+            held.setdefault((each.queue, each.worker), []).append(each)
+        for (queue, worker), busy in held.items():
+            jobs, oldest = sum(each.jobs for each in busy), min(each.oldest for each in busy)
+            rows.append(Unfinished(queue, State.RUNNING, worker, jobs, oldest))
+        return rows
+
+    def flow(self, span: Micros, now: Micros | None = None) -> list[Throughput]:
+        return stats.throughput(self._ready(), span, now)
+
+    def latest(self, state: State, limit: int) -> list[JobRow]:
+        return search.latest(self._ready(), state, limit)
+
+    def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
+        client = self._ready()
+        stored, now = stats.counters(client, now)
+        groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
+        overdue = _count_overdue(client, {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}, now)
+        return [
+            UnfinishedCount(
+                each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state]
+            )
+            for each in stats.with_oldest(client, groups, now, _MAX_COUNTED)
+        ]
+
+    def finished_counts(self) -> list[Count]:
+        client = self._ready()
+        stored, now = stats.counters(client)
+        return stats.with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
+
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        return self.scan_from(which, before)
+
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        steps = reads.scan(self._ready(), which, start and records.compact_id(start), oldest_first, attempted)
+        return ((records.canonical_id(id), id in matching) for ids, matching in steps for id in ids)
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        client = self._ready()
+        examined = max(limit, MAX_PER_SCRIPT)
+        ids = {
+            id
+            for states in ([State.SCHEDULED], [State.QUEUED, State.HELD])
+            for id in islice(chain.from_iterable(index_pages(client, states, None)), examined)
+        }
+        return [
+            FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
+            for batch in batched(sorted(ids, reverse=True))
+            for id, task, queue, failed_at, kind, error in _failures(client.run("retrying", batch, 4 * MAX_ERROR_LENGTH))[1]
+        ][:limit]
+
+    def error_types(self, ids: Sequence[str]) -> dict[str, str]:
+        client = self._ready()
+        replies = (client.run("error_types", batch) for batch in batched(map(compact_id, ids)))
+        return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
+
+    def failures(self, limit: int) -> list[FailedJob]:
+        client = self._ready()
+        found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
+        for offset in range(0, limit, MAX_PER_SCRIPT):
+            step = min(limit - offset, MAX_PER_SCRIPT)
+            examined, rows = _failures(client.run("failures", offset, step, 4 * MAX_ERROR_LENGTH))
+            for id, task, queue, failed_at, kind, error in rows:
+                found[id] = FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
+            if examined < step:
+                break
+        return list(found.values())
+
+
+def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:
+    """Count the due jobs of each group. Those beyond `_MAX_COUNTED` are attributed in proportion to the unexamined jobs."""
+    counted: Counter[tuple[str, str, State]] = Counter()
+    total = offset = 0
+    while scheduled and (offset == 0 or offset < min(total, _MAX_COUNTED)):
+        total, rows = _overdue(client.run("count_overdue", offset, MAX_PER_SCRIPT, now=now))
+        counted.update({(queue, task, State.SCHEDULED): jobs for queue, task, jobs in rows})
+        offset += MAX_PER_SCRIPT
+    uncounted = max(0, total - offset)
+    unexamined = max(1, sum(scheduled.values()) - offset)
+    for group, jobs in scheduled.items():
+        counted[group] = min(jobs, counted[group] + round(max(0, jobs - counted[group]) * uncounted / unexamined))
+    return counted

@@ -1,0 +1,119 @@
+"""The operations of `RedisStore` for steps."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.model import Changed, Link, NewJob, State, Transition
+from rota.model.queries import VersionCount
+from rota.model.workflows import Appended, Restart
+from rota.stores.redis import records
+from rota.stores.redis.client import MAX_PER_SCRIPT
+from rota.stores.redis.dependencies import links as workflows
+from rota.stores.redis.dependencies.links import decode_appended, encode_known
+from rota.stores.redis.feature import RedisFeature
+from rota.stores.redis.jobs import transitions
+from rota.stores.redis.jobs.insert import SECONDS_PER_JOB, transaction
+from rota.stores.redis.jobs.transitions import state_values
+from rota.stores.redis.records import compact_id, encode_job
+from rota.stores.shared.chunks import chunked
+
+_state_change = msgpack.Decoder(tuple[State | None, State | None] | None).decode
+
+
+class RedisSteps(RedisFeature):
+    def steps(self, job: str) -> list[Link]:
+        return workflows.steps(self._ready(), job)
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        return self.append_step(worker, job, claim, (), name, result, children, now) is not Appended.LOST
+
+    def append_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        known: Sequence[Link],
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> Appended:
+        client = self._ready()
+        step = (worker, compact_id(job), claim, name, result)
+        chunks = list(chunked(children, MAX_PER_SCRIPT)) or [[]]
+        if len(chunks) == 1:
+            return decode_appended(
+                client.run("save_step", *step, list(map(encode_job, children)), 0, encode_known(known), now=now)
+            )
+
+        def calls() -> Iterator[bytes]:
+            offset = 0
+            for chunk in chunks:
+                jobs, checked = list(map(encode_job, chunk)), encode_known(() if offset else known)
+                yield client.encode_call("save_step", *step, jobs, offset, checked, compact_id(children[0].id), now=now)
+                offset += len(chunk)
+
+        return decode_appended(transaction(client, "save_step", calls, SECONDS_PER_JOB * len(children))[0])
+
+    def server_start(self) -> int:
+        return 0
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        return self.append_links(worker, job, claim, (), links, durable) is Appended.SAVED
+
+    def append_links(
+        self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
+    ) -> Appended:
+        entries = [(link.name, link.n, link.outcome, link.result) for link in links]
+        return decode_appended(self._ready().run("add_links", worker, compact_id(job), claim, entries, encode_known(known)))
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._ready().run("reset_attempts", worker, records.compact_id(job), claim)
+
+    def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
+        pinned: int | None = msgpack.decode(self._ready().run("pin_version", worker, records.compact_id(job), claim, version))
+        return pinned
+
+    def version_counts(self) -> list[VersionCount]:
+        return records.version_counts(self._ready().run("version_counts"))
+
+    def replace_children(
+        self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
+    ) -> bool:
+        client = self._ready()
+        numbers = {child.id: n for n, child in children.items()}
+        for chunk in list(chunked(list(children.values()), MAX_PER_SCRIPT)) or [[]]:
+            new = [(numbers[child.id], encode_job(child)) for child in chunk]
+            if not msgpack.decode(client.run("replace_children", worker, compact_id(job), claim, name, new, now=now)):
+                return False
+        return True
+
+    def with_links(self, ids: Sequence[str]) -> list[str]:
+        return self._select("with_links", ids)
+
+    def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        return transitions.change(self._ready(), Transition.RETRY, ids, now, only, fresh=True)
+
+    def retry_keeping_signals(
+        self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()
+    ) -> Changed | None:
+        return self.retry_from(id, restart, now, only)
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        fields = (restart.claim, restart.names, restart.items, restart.signals)
+        reply = self._ready().run("retry_from", compact_id(id), state_values(only), *fields, now=now)
+        states = _state_change(reply)
+        return None if states is None else Changed(id, *states)

@@ -1,0 +1,64 @@
+"""Inserts the items of batches, and starts a full batch before its wait is over."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+
+from rota._utils.clock import SECOND, Micros
+from rota.model import NEVER, Inserted, NewJob
+from rota.model.batches import Group, group_in
+from rota.stores.base.dialect import Call, Params, Steps
+from rota.stores.shared.chunks import has_options, is_linked
+from rota.stores.sql import rows
+
+_COMMIT_TIME = SECOND // 10
+"""How long an insert is given to commit. An item whose insert takes longer may be found only by a worker's next poll."""
+
+
+def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
+    """Return the one query that inserts a job or an item, or `None` if it has options. It returns a row if it has added it.
+
+    `callers` is true in the caller's transaction, which may commit at any time.
+    """
+    if not has_options(job):
+        return "insert_one", rows.job_params(job, now)
+    group = group_in(job.context)
+    if group is None or has_options(replace(job, context=None)):
+        return None
+    terms = {"group_id": group.id, "many": group.size - 1, "wait": group.wait, "span": NEVER if callers else _COMMIT_TIME}
+    return "insert_item", {**rows.job_params(job, now), **terms}
+
+
+def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
+    """Return the queries that start the full batches of the jobs with these contexts. Each returns the id that it queued.
+
+    That is `leader`, or by default the oldest item.
+    """
+    groups = dict.fromkeys(map(group_in, contexts))
+    return [("start_full_batch", {**group_params(group, now), "job_id": leader}) for group in groups if group and group.wait]
+
+
+class NewItems:
+    """The items of one insert, which may fill their batches."""
+
+    def __init__(self, now: Micros | None) -> None:
+        self._now = now
+        self._groups: dict[Group, list[tuple[tuple[bool, Micros, Micros], str]]] = {}
+
+    def note(self, job: NewJob) -> None:
+        """Remember a job if it is an item."""
+        if (group := group_in(job.context)) is not None and group.wait:
+            self._groups.setdefault(group, []).append(((is_linked(job), job.run_at or 0, job.delay), job.id))
+
+    def start_steps(self, results: Sequence[Inserted]) -> Steps[None]:
+        """Start each full batch with the added item that is likeliest to be able to run. Links must have been stored."""
+        added = {result.id for result in results if not result.existed} if self._groups else ()
+        for group, items in self._groups.items():
+            if own := [item for item in items if item[1] in added]:
+                yield "start_full_batch", {**group_params(group, self._now), "job_id": min(own)[1]}
+
+
+def group_params(group: Group, now: Micros | None) -> Params:
+    return {"group_id": group.id, "many": group.size, "wait": group.wait, "now": now}

@@ -1,0 +1,43 @@
+"""The operations of `SqlStore` for dependencies and sequences."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from rota._utils.clock import Micros
+from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
+from rota.model.workflows import VERSION_LINK
+from rota.stores.sql import rows
+from rota.stores.sql.feature import MIN_ID, SqlFeature
+from rota.stores.sql.previews import SqlReader
+from rota.stores.sql.steps import save as workflows
+
+
+class SqlDependencies(SqlFeature):
+    def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        if name == VERSION_LINK:
+            return workflows.version_links(self._database.read, job)
+        return SqlReader(self._database).links(job, limit, name, after)
+
+    def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
+        params = {"job_id": parent, "before": after or MIN_ID, "limit": limit}
+        return [id for (id,) in self._database.read("followers", params)]
+
+    def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
+        return {
+            id: Waiting(total, succeeded, finished - succeeded, total - finished)
+            for id, total, succeeded, finished in self._database.read("waiting", {"ids": list(ids), "name": name})
+        }
+
+    def halted_job(self, sequence: str) -> JobRow | None:
+        return next(map(rows.job, self._database.read("halted_job", {"name": sequence})), None)
+
+    def kept_outcome(self, parent: str) -> KeptOutcome | None:
+        return next(map(workflows.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)
+
+    def followed(self, ids: Sequence[str]) -> list[str]:
+        return [id for (id,) in self._database.read("followed", {"ids": list(ids)})]
+
+    def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
+        found = self._database.read("unsettled_counts", {"now": now})
+        return [Count(queue, task, State.SCHEDULED, jobs, since) for queue, task, jobs, since in found]

@@ -1,0 +1,16 @@
+"""The base of the classes that make up `SqlStore`, one for each feature."""
+
+from __future__ import annotations
+
+from rota._utils.clock import Micros
+from rota.stores.sql.database import Database
+from rota.stores.sql.dependencies.settle import settle_if_pending
+
+MIN_ID = "00000000-0000-0000-0000-000000000000"
+
+
+class SqlFeature:
+    _database: Database
+
+    def _after_change(self, now: Micros | None) -> None:
+        settle_if_pending(self._database, now)

@@ -1,0 +1,49 @@
+"""The operations of `SqlStore` for the history and other series."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import asdict, astuple
+
+from rota._utils.clock import Micros
+from rota.model import HistoryRange, HistoryRow
+from rota.stores.sql import rows
+from rota.stores.sql.database import Run
+from rota.stores.sql.feature import SqlFeature
+
+
+class SqlHistory(SqlFeature):
+    def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
+        found = self._database.read("read_history", {"ranges": _as_json(ranges), "now": now})
+        present = next(position for series, position, _ in found if series is None)
+        return present, [HistoryRow(*row) for row in found if row[0] is not None]
+
+    def put_history(self, row: HistoryRow) -> int:
+        calls = [("put_history", {"entries": _as_json([row])}), ("count_history", {"series": row.series})]
+        return int(self._database.send(calls, durable=False)[1][0][0])
+
+    def swap_history(
+        self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
+    ) -> bool:
+        def swap(run: Run) -> bool:
+            if not run("add_history" if expected is None else "swap_history", asdict(version) | {"expected": expected}):
+                return False
+            _write_history(run, delete, put)
+            return True
+
+        return self._database.transaction(swap)
+
+    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        self._database.under_transfer_lock(seal, lambda run: _write_history(run, delete, put))
+
+
+def _write_history(run: Run, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+    if delete:
+        run("delete_history", {"ranges": _as_json(delete)})
+    if put:
+        run("put_history", {"entries": _as_json(put)})
+
+
+def _as_json(records: Sequence[HistoryRange | HistoryRow]) -> str:
+    return rows.as_json([astuple(record) for record in records])

@@ -1,0 +1,40 @@
+"""The operations of `SqlStore` for lasting keys."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import astuple
+
+from rota._utils.clock import Micros
+from rota.model.lasting_keys import KeyName, LastingKey
+from rota.stores.sql import rows
+from rota.stores.sql.database import run_steps
+from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys.lasting import key_of_row
+from rota.stores.sql.rows import as_json
+
+
+class SqlKeys(SqlFeature):
+    def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
+        return run_steps(self._database.read, lasting_keys.find_steps(names))
+
+    def used_keys(self, names: Sequence[KeyName]) -> list[str]:
+        return [key for (key,) in self._database.read("used_keys", {"entries": rows.as_json(names)})]
+
+    def scheduled_at(self, due: Micros, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("scheduled_at", {"run_at": due, "limit": limit})]
+
+    def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
+        return [
+            key_of_row(row) for row in self._database.read("list_keys", {"task": after[0], "key": after[1], "limit": limit})
+        ]
+
+    def delete_key(self, key: LastingKey) -> None:
+        self._database.send([("delete_key", {"task": key.task, "key": key.key, "job_id": key.job})])
+
+    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+        self._database.under_transfer_lock(
+            seal, lambda run: run("load_keys", {"entries": as_json([astuple(key) for key in keys])})
+        )

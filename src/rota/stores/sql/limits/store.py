@@ -1,0 +1,94 @@
+"""The operations of `SqlStore` for limits."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from rota._utils.clock import Micros
+from rota.model import AdmissionResult, Adopted, Backlog, ClaimRequest, LimitRow, LimitState, Reserved
+from rota.model.limits import KeySize
+from rota.rules.limits.admission import Costs, adjust, size_of
+from rota.rules.limits.key_text import spellings
+from rota.rules.limits.partitions import Partition
+from rota.rules.limits.sizes import Rate, Size, read_size
+from rota.stores.base import Limits
+from rota.stores.base.dialect import Call
+from rota.stores.sql import rows, transitions
+from rota.stores.sql.database import Send
+from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
+from rota.stores.sql.limits.claim import partition_update_calls
+from rota.stores.sql.limits.usage import AdmissionContext, lock_partitions
+from rota.stores.sql.transfer import store as transfer
+
+
+class SqlLimits(SqlFeature):
+    def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
+        return admit_jobs(self._database, ask, limits, now)
+
+    def reserve_starts(
+        self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
+    ) -> Reserved:
+        return reserve_starts(self._database, jobs, limits, now, costs or {})
+
+    def adjust_costs(
+        self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None = None
+    ) -> dict[Partition, int]:
+        """Implement `ExtendedStore.adjust_costs`."""
+        context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
+
+        def apply(send: Send, commit: Send) -> dict[Partition, int]:
+            sizes, locked = lock_partitions(context, units, 1, send)
+            after, granted = {}, {}
+            for partition, usage in locked.usage.items():
+                rate = size_of(partition, sizes, usage)
+                assert isinstance(rate, Rate)
+                after[partition], granted[partition] = adjust(rate, usage, units[partition], paid_at, locked.now)
+            commit(partition_update_calls(locked, sizes, after, (), (), reserves=True))
+            return granted
+
+        return self._database.fast_transaction(apply)
+
+    def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
+        self._database.transaction(lambda run: transitions.adopt(run, jobs, now))
+
+    def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
+        change: Call = ("clear_override", {"name": name}) if size is None else ("override", {"name": name, "size": f"{size}"})
+        self._database.send([change])
+        # A concurrent claim holds jobs under the partition's lock, and any claim that locks it later sees the new size.
+        self._database.transaction(lambda run: transitions.recheck_limit(run, name, now))
+
+    def overrides(self) -> dict[str, Size]:
+        return {name: read_size(size) for name, size in self._database.read("overrides", {})}
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        cleared: list[Call] = [("clear_key_size", {"name": each.name, "key": each.key}) for each in sizes if not each.size]
+        self._database.send([("set_key_sizes", {"entries": rows.as_json(sizes)}), *cleared])
+        partitions = [(each.name, key) for each in sizes for key in spellings(each.key)]
+        self._database.transaction(lambda run: transitions.recheck_partitions(run, partitions, now))  # as in `set_limit`
+
+    def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
+        found = self._database.read("find_key_sizes", {"entries": rows.as_json(partitions)})
+        return {(name, key): read_size(size) for name, key, size in found if size is not None}
+
+    def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
+        found = self._database.read("list_key_sizes", {"name": after[0], "key": after[1], "limit": limit})
+        return [KeySize(*row) for row in found]
+
+    def rooms(self) -> list[LimitRow]:
+        return [LimitRow(*row) for row in self._database.read("partition_stats", {})]
+
+    def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("permit_holders", {"name": name, "key": key, "limit": limit})]
+
+    def held_jobs(self, name: str, key: str, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("held_jobs", {"name": name, "key": key, "limit": limit})]
+
+    def backlogs(self, queue: str, limit: int) -> list[Backlog]:
+        return [Backlog(*row) for row in self._database.read("backlogs", {"queue": queue, "limit": limit})]
+
+    def dump_rooms(self, after: LimitState | None, limit: int) -> list[LimitState]:
+        return transfer.dump_partitions(self._database.read, after, limit)
+
+    def load_rooms(self, seal: str, rooms: Sequence[LimitState]) -> int:
+        return self._database.under_transfer_lock(seal, lambda run: transfer.load_partitions(run, rooms))

@@ -1,0 +1,101 @@
+"""The operations of `SqlStore` for steps."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from functools import partial
+
+from rota._utils.clock import Micros
+from rota.model import Changed, Link, NewJob, State, Transition
+from rota.model.queries import VersionCount
+from rota.model.workflows import Appended, Restart
+from rota.stores.sql import rows, transitions
+from rota.stores.sql.database import run_steps
+from rota.stores.sql.dependencies.settle import one_by_one
+from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.messages import signals
+from rota.stores.sql.previews import SqlReader
+from rota.stores.sql.steps import save as workflows
+
+
+class SqlSteps(SqlFeature):
+    def steps(self, job: str) -> list[Link]:
+        return SqlReader(self._database).steps(job)
+
+    def save_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> bool:
+        return self.append_step(worker, job, claim, (), name, result, children, now) is not Appended.LOST
+
+    def append_step(
+        self,
+        worker: str,
+        job: str,
+        claim: int,
+        known: Sequence[Link],
+        name: str,
+        result: str | None,
+        children: Sequence[NewJob] = (),
+        now: Micros | None = None,
+    ) -> Appended:
+        step = (worker, job, claim, known, name, result)
+        if not children and workflows.save_at_once(self._database.send, *step):
+            return Appended.SAVED
+        return self._database.transaction(lambda run: workflows.save_step(run, *step, children, now))
+
+    def server_start(self) -> int:
+        return int(self._database.read("server_start", {})[0][0])
+
+    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
+        return self.append_links(worker, job, claim, (), links, durable) is Appended.SAVED
+
+    def append_links(
+        self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
+    ) -> Appended:
+        add = partial(signals.add_links, worker=worker, job=job, claim=claim, known=known, links=links)
+        if durable:
+            return self._database.transaction(add)
+        return self._database.fast_transaction(lambda send, _: add(one_by_one(send)))
+
+    def prepare_steps(self, worker: str, job: str, claim: int) -> None:
+        self._database.transaction(lambda run: run_steps(run, workflows.mark_steps(worker, job, claim)))
+
+    def reset_attempts(self, worker: str, job: str, claim: int) -> None:
+        self._database.transaction(lambda run: run("reset_attempts", workflows.claim_params(worker, job, claim)))
+
+    def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
+        return self._database.transaction(lambda run: workflows.pin_version(run, worker, job, claim, version))
+
+    def version_counts(self) -> list[VersionCount]:
+        found = self._database.read("version_counts", {})
+        return [VersionCount(queue, task, version, jobs, rows.number(due), id) for queue, task, version, jobs, due, id in found]
+
+    def replace_children(
+        self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
+    ) -> bool:
+        return self._database.transaction(lambda run: workflows.replace_children(run, worker, job, claim, name, children, now))
+
+    def with_links(self, ids: Sequence[str]) -> list[str]:
+        return [id for (id,) in self._database.read("with_links", {"ids": list(ids)})]
+
+    def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        changes = self._database.transaction(lambda run: transitions.change(run, Transition.RETRY, ids, now, only, fresh=True))
+        self._after_change(now)
+        return [changes[job] for job in ids]
+
+    def retry_keeping_signals(
+        self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()
+    ) -> Changed | None:
+        return self.retry_from(id, restart, now, only)
+
+    def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
+        changed = self._database.transaction(lambda run: transitions.retry_from(run, id, restart, now, only))
+        self._after_change(now)
+        return changed

@@ -1,0 +1,107 @@
+"""The operations of `SqlStore` for workers and their leases."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from operator import attrgetter
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError
+from rota.model import HeartbeatResult, Lost, Reaped, Report, Start, StartResult, WorkerRow
+from rota.rules import dependencies
+from rota.stores.base.dialect import Call
+from rota.stores.sql import migrate, rows, transitions
+from rota.stores.sql.database import Run
+from rota.stores.sql.dependencies.settle import settle_if_pending
+from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.steps import save as workflows
+
+
+class SqlWorkers(SqlFeature):
+    def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
+        migrate.check(self._database.read("needs", {})[0][0], self._database.kind)
+        params = {**rows.worker_params(worker, now), "supports": migrate.newest(self._database.kind)}
+        # Recheck held jobs: the new worker may declare different limit sizes than the workers that held them.
+        added, _ = self._database.send([("join", params), ("recheck_all_partitions", {"now": now})], durable=False)
+        if not added:
+            raise StoreError(
+                f"a worker with the id {worker.id!r} is already registered: use a new id each time a worker starts"
+            )
+
+    def leave(self, worker: str, now: Micros | None = None) -> None:
+        def leave(run: Run) -> None:
+            transitions.leave(run, worker, now)
+            run("delete_outdated", {"worker": worker})
+
+        self._database.set_idle(worker, False)
+        self._database.transaction(leave)
+        settle_if_pending(self._database, now)
+
+    def expire(self, worker: str, now: Micros | None = None) -> None:
+        self._database.send([("expire", {"worker": worker, "now": now})], durable=False)
+
+    def beat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
+        calls: list[Call] = [("heartbeat", {"worker": worker, "now": now}), ("needs", {})]
+        progress = rows.report_params(worker, running)
+        if progress["ids"]:
+            calls.append(("progress", progress))
+        if running:
+            calls.append(("running_claims", {"worker": worker, "ids": [report.id for report in running]}))
+        results = self._database.send(calls, durable=False)
+        migrate.check(results[1][0][0], self._database.kind)
+        if not results[0]:
+            return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
+        found = {job: (claim, cancelling) for job, claim, cancelling in results[-1]} if running else {}
+        ours = [report for report in running if report.id in found and found[report.id][0] == report.claim]
+        return HeartbeatResult(
+            alive=True,
+            lost=frozenset(report.id for report in running) - {report.id for report in ours},
+            cancelled=frozenset(report.id for report in ours if found[report.id][1]),
+            request=results[0][0][0],
+        )
+
+    def rest(self, worker: str, asleep: bool) -> None:
+        self._database.set_idle(worker, asleep)
+
+    def retire(self, worker: str) -> None:
+        self._database.send([("retire", {"worker": worker})], durable=False)
+
+    def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
+        [asked] = self._database.send([("ask_workers", {"workers": list(workers), "worker_request": str(request)})])
+        return [row[0] for row in asked]
+
+    def set_quiet(self, worker: str, quiet: bool) -> None:
+        self._database.send([("set_quiet", {"worker": worker, "quiet": quiet})], durable=False)
+
+    def workers(self) -> list[WorkerRow]:
+        asleep = self._database.idle_workers()
+        known = [rows.worker(row) for row in self._database.read("workers", {})]
+        return [replace(worker, asleep=True) if worker.id in asleep else worker for worker in known]
+
+    def lost(self, limit: int, now: Micros | None = None) -> Reaped:
+        taken: list[Lost] = []
+        lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
+        if lease_until is not None and lease_until <= current_time:
+            taken = self._database.rescue(lambda run: transitions.rescue(run, limit, now))
+            settle_if_pending(self._database, now)
+            lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
+        return Reaped(taken, None if lease_until is None else max(0, lease_until - current_time))
+
+    def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
+        return self._database.transaction(lambda run: transitions.reconcile(run, worker, in_hand, now))
+
+    def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
+        # Of two claims of one job, only the later can be current.
+        entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
+        call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
+        if once := [start.id for start in starts if start.at_most_once]:
+            unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
+            owned, gathers = self._database.send([call, unmarked])
+            if gathers:
+                self._database.transaction(lambda run: workflows.mark_gathers(run, gathers))
+        else:
+            [owned] = self._database.send([call], durable=False)
+        results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
+        return [results.get((start.id, start.claim), StartResult.LOST) for start in starts]
