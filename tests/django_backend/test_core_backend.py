@@ -80,10 +80,14 @@ def test_waiting_jobs_survive_reordered_parameters(tmp_path: Path) -> None:
     project = Project(tmp_path, sqlite(tmp_path), site=site)
     project.scenario("migrate")
     project.manage("shell", "-c", "from shop.tasks import refund; refund.enqueue(42, 1999)")
+    code = "from shop.tasks import app, refund; job = app.get(refund.enqueue(1, 500).id); job.cancel(); print('id', job.id)"
+    cancelled = project.manage("shell", "-c", code).split("\nid ")[1][:36]
     tasks.write_text(tasks.read_text().replace("(order, cents)", "(cents, order_id)"))
     assert "is unclear" in project.manage("rota", "jobs", "rehearse", status=1)
     tasks.write_text(tasks.read_text().replace("(cents, order_id)", "(cents, order)"))
     assert "cents=1999" in project.manage("rota", "worker", "--burst")
+    project.manage("rota", "jobs", "retry", cancelled, "--set", "order=7", "--yes")
+    assert "cents=500" in project.manage("rota", "worker", "--burst")
 
 
 @pytest.mark.slow

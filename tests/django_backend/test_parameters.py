@@ -11,10 +11,10 @@ from rota.errors import ArgumentsError
 from rota.model import NewJob
 
 
-def call_after_deploy(before, after, *args, edited=False):
+def call_after_deploy(before, after, *args):
     job = Parameters("refund", signature(before)).recorded(NewJob("id", "refund", "default", "{}"), args)
-    positional, named = Parameters("refund", signature(after)).aligned("{ }" if edited else job.args, job.context, args, {})
-    return after(*positional, **named)
+    call = Parameters("refund", signature(after)).aligned(job.context, args, {})
+    return after(*call.args, **call.kwargs), call.warning
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,7 @@ def call_after_deploy(before, after, *args, edited=False):
     ids=["reordered", "renamed", "inserted", "keyword only", "variadic"],
 )
 def test_arguments_keep_their_meaning(after) -> None:
-    assert call_after_deploy(lambda order, cents: None, after, 42, 1999) == (42, 1999)
+    assert call_after_deploy(lambda order, cents: None, after, 42, 1999)[0] == (42, 1999)
 
 
 def test_a_rename_together_with_a_reorder_is_refused() -> None:
@@ -37,8 +37,11 @@ def test_a_rename_together_with_a_reorder_is_refused() -> None:
         call_after_deploy(lambda order, cents: None, lambda cents, order_id: None, 42, 1999)
 
 
-def test_an_edited_payload_is_for_todays_parameters() -> None:
-    assert call_after_deploy(lambda order, cents: None, lambda cents, order: (order, cents), 1999, 42, edited=True) == (
-        42,
-        1999,
-    )
+def test_only_an_argument_whose_name_is_gone_gets_a_warning() -> None:
+    assert call_after_deploy(lambda order, cents: None, lambda cents, order: None, 42, 1999)[1] is None
+    assert "refund gets the argument for coupon" in call_after_deploy(lambda coupon: None, lambda refund: None, "SUMMER")[1]
+
+
+def test_variadic_arguments_pass_a_new_default() -> None:
+    after = call_after_deploy(lambda order, *items: None, lambda order, shop="main", *items: (shop, items), 42, "a", "b")
+    assert after == (("main", ("a", "b")), None)

@@ -10,7 +10,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
 Place = Literal[
     "task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint",
-    "django task", "django using", "django declaration",
+    "django task", "django using", "django declaration", "django result",
 ]  # fmt: skip
 
 _SIGNATURE = "enqueue the job itself, and chain jobs with"
@@ -72,6 +72,11 @@ _OTHERS: dict[Place, dict[str, str]] = {
 """Keywords that other libraries have."""
 _HINTS["django task"] = _HINTS["task"] | {
     "apply_async": "use task.using(run_after=…, queue_name=…).enqueue(…), which takes the task's arguments directly"
+}
+_HINTS["django result"] = {
+    "get": "use rota.django.app.get(result.id).wait(timeout).result()",
+    "ready": "use result.refresh() and result.is_finished",
+    "revoke": "use rota.django.app.get(result.id).cancel()",
 }
 _HINTS["django using"] = {"countdown": "use run_after=timedelta(seconds=…)", "eta": "use run_after="}
 _HINTS["django declaration"] = _HINTS["declaration"] | {"ignore_result": "omit it, because Django keeps every result"}

@@ -25,6 +25,7 @@ from rota.codec.previews import Cut
 from rota.codec.typed_json import RefusedJson, check_typed, is_too_deep
 from rota.errors import ArgumentsError, MoveRefused
 from rota.model import Changed, JobRow, State
+from rota.model.context_facts import PARAMETERS
 from rota.rules.search import Hidden
 from rota.rules.steps.restarts import check_from_step
 from rota.stores.fallback import extended
@@ -115,9 +116,14 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     names = redactor.positional_names(job.task, shown)
     parameters = {} if task is None else _shown_parameters(task)
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
+    labels = {
+        index: name
+        for each in (names or (), PARAMETERS.read(job.context) or ())  # a deploy may have reordered the parameters since
+        for index, name in enumerate(each)
+        if name in named
+    }
     stored: list[tuple[str, str | int, Any]] = [
-        (names[index] if names and names[index] in named else str(index + 1), index, value)
-        for index, value in enumerate(shown.pop("*", []))
+        (labels.get(index, str(index + 1)), index, value) for index, value in enumerate(shown.pop("*", []))
     ]
     stored += [(name, name, value) for name, value in shown.items()]
     fields = [
@@ -362,7 +368,8 @@ def _secrets(shown: Any, stored: Any) -> Iterator[str]:
 def _validate(app: App, job: JobRow, secrets: list[str]) -> None:
     """Decode the arguments and compute the job's limit keys, as a worker will."""
     try:
-        app.tasks[job.task].signature.by_name(job.args)
+        signature = app.tasks[job.task].signature
+        signature.check_job(job.args, job.context) if PARAMETERS.read(job.context) else signature.by_name(job.args)
         if (limits := app._limit_registry) is not None and not slots_of(job.args):
             limits.partitions(job.task, job.args)
     except ArgumentsError as error:

@@ -42,6 +42,9 @@ def apply(client: ClientProtocol, connection: object, move: Transition, ids: Seq
                 log.warning("the transaction committed, but job %s refused its %s: %s", actual.id, move, why)
         return changed
 
+    if move in (Transition.CANCEL, Transition.DELETE):
+        for insert in pending_inserts(adapter):
+            insert.hold_back(ids)
     is_returned = False
     adapter.after_commit(deferred := DeferredCall(store, adapter, f"{move} was not made", after_commit, ids))
     client.app._lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the change
@@ -53,8 +56,19 @@ def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] 
     """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit."""
     scope, store, adapter = ConnectionScope.of(client), client.app._lazy_store.open_for_transaction(), any_adapter(connection)
     has_callbacks = hasattr(adapter, "after_commit")
+
+    def cancel(*running: str) -> None:
+        store.change(Transition.CANCEL, running, client.app.now())
+
+    def cancel_running(running: list[str]) -> None:
+        if has_callbacks and adapter.native.in_atomic_block:
+            adapter.after_commit(DeferredCall(store, adapter, "cancellation was not made", cancel, running))
+        else:
+            _warn("it is running, and its worker would wait for the transaction")
+            cancel(*running)
+
     try:
-        joined = store_for_changes(store, connection, None if scope is None else scope.loop)
+        joined = store_for_changes(store, connection, None if scope is None else scope.loop, cancel_running)
         if has_callbacks and joined is not store and adapter.native.in_atomic_block:
             adapter.after_commit(JoinedChange(ids or ()))
         return joined

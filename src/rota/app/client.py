@@ -16,9 +16,11 @@ from rota._utils.clock import Duration, Micros, machine_now
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import running_loop
+from rota._utils.threads import in_new_thread
 from rota._utils.write_guard import check_may_write
 from rota.app.batcher import AsyncBatcher
 from rota.app.defaults import TaskDefaults
+from rota.app.includes import Packages
 from rota.app.keys.eager import EagerKeys
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
@@ -40,6 +42,7 @@ from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.current_job import running_job
+from rota.tasks.declaration.origin import current_origin
 from rota.tasks.dependencies.parents import Parent
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks.enqueue import HookedEnqueue
@@ -87,7 +90,7 @@ class Client:
 
     test_transactions: Observer | None = None
     """Set by `rota.testing.fresh_store`."""
-    load_hooks: Callable[[], None] | None = None
+    packages: Packages | None = None
     """Set by a framework that imports the app's modules, and so its enqueue hooks, at first use."""
 
     def __init__(self, app: App) -> None:
@@ -123,7 +126,7 @@ class Client:
         return self._enqueue(jobs, connection)
 
     async def aenqueue(self, job: NewJob, connection: object = None) -> Job[Any]:
-        self._before_hooks("enqueues a job")
+        await self._abefore_hooks()
         if not self.hooks.has_enqueue:
             return await self._aenqueue(job, connection)
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job) as hooked:
@@ -133,7 +136,7 @@ class Client:
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
-        self._before_hooks("enqueues a job")
+        await self._abefore_hooks()
         keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
         if not self.hooks.has_enqueue or batch is None:
             return await self._aenqueue_many(jobs, connection, keyed)
@@ -142,8 +145,14 @@ class Client:
 
     def _before_hooks(self, action: str) -> None:
         check_may_write(action)
-        if self.load_hooks is not None:
-            self.load_hooks()
+        if self.packages is not None:
+            self.packages.load()
+
+    async def _abefore_hooks(self) -> None:
+        """A module may block or query when it is imported."""
+        check_may_write("enqueues a job")
+        if (packages := self.packages) is not None and packages.pending and not current_origin().is_import:
+            await in_new_thread(packages.load)
 
     def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         connection = self._connection_or_scope(connection)

@@ -101,7 +101,7 @@ class _Rehearsal:
             finding = self._check_arguments(row, job, task)
         elif (obstacle := attempt.obstacle()) is not None:
             finding = self._check_arguments(row, job, task)
-            return obstacle if finding.verdict is Verdict.OK else finding
+            return obstacle if finding.verdict in (Verdict.OK, Verdict.WARNS) else finding
         else:
             finding = self._replay(attempt)
         if finding.verdict not in (Verdict.OK, Verdict.WARNS):
@@ -119,12 +119,12 @@ class _Rehearsal:
         """Decode the arguments, with the outputs of other jobs once those have finished."""
         try:
             text = job.args if row.waits else filled_arguments(task.client, job)
-            task.signature.check_job(text, job.args, job.context)
+            warning = task.signature.check_job(text, job.context)
         except Suspend as suspend:
             return Finding(Verdict.UNJUDGED, str(suspend))
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             return Finding(Verdict.FAILS, failure_of(error).reason)
-        return Finding(Verdict.OK)
+        return Finding(Verdict.OK) if warning is None else Finding(Verdict.WARNS, warning)
 
     def _replay(self, attempt: RehearsedAttempt) -> Finding:
         task = attempt.task

@@ -136,9 +136,10 @@ class Signature:
         """Decode a payload from outside the program, which must fit the parameters even where `decode` is lenient."""
         return self.decode(text)
 
-    def check_job(self, text: str, stored: str, context: str | None) -> None:
-        """Raise unless the function can run this payload. `stored` is the job's own, which may lack the outputs of others."""
+    def check_job(self, text: str, context: str | None) -> str | None:
+        """Raise unless the function can run this payload of a job. Return a warning if its meaning may have changed."""
         self.decode_to_run(text)
+        return None
 
     def encode_continuation(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
         """Like `encode`, for a job that keeps its context."""

@@ -200,7 +200,7 @@ class Alias:
             app._lazy_store.loader = AppLoader(self.name)
             app._host = DjangoHost(self.config, app._lazy_store.loader)
             app._packages.pending += (partial(_load_at_first_use, self.name),)
-            app._client.load_hooks = app._packages.load
+            app._client.packages = app._packages
             protect(app)
         for path in declared_tasks:
             with suppress(ConfigError):  # as in `update`

@@ -87,8 +87,8 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
     def enqueue_many(self, task: Any, calls: Calls) -> list[Any]:
         """Store a job for each call; see `RotaTask.enqueue_many`."""
         bound, calls = self._in_transaction(task), list(calls)
-        jobs = bound.enqueue_many(calls)
-        return [self._result(task, job, *self._call(task, *as_call(call))) for job, call in zip(jobs, calls, strict=True)]
+        checked = [self._call(task, *as_call(call)) for call in calls]
+        return [self._result(task, job, *call) for job, call in zip(bound.enqueue_many(calls), checked, strict=True)]
 
     def post(
         self,

@@ -14,6 +14,7 @@ from rota.codec.pending import Pending, readable_payload
 from rota.django.framework import normalize_json
 from rota.django.parameters import Parameters
 from rota.errors import ArgumentsError
+from rota.tasks.current_job import current_job
 
 _REMEDY = (
     "A Django task takes and returns only JSON values: use a model's pk, str(uuid) or date.isoformat(). For typed arguments, "
@@ -94,6 +95,8 @@ class JsonSignature(Signature):
         named = dict(zip(self._names.positional, args, strict=False))
         if len(named) == len(args) and named.keys() <= self._names.keywords - kwargs.keys():
             return self.encode((), named | dict(kwargs), limit)
+        if not self._names.is_current(current_job()._claimed.context):
+            raise ArgumentsError("the task's parameters have changed since its job was enqueued: pass the arguments by name")
         return self.encode(args, kwargs, limit)
 
     def encode_each(
@@ -106,8 +109,10 @@ class JsonSignature(Signature):
     def has_parameter(self, name: str) -> bool:
         return name in self._names.keywords
 
-    def check_job(self, text: str, stored: str, context: str | None) -> None:
-        self._bind_call(*self._names.aligned(stored, context, *decode_call(text)))
+    def check_job(self, text: str, context: str | None) -> str | None:
+        call = self._names.aligned(context, *self.decode(text))
+        self._bind_call(call.args, call.kwargs)
+        return call.warning
 
     def decode(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
         args, kwargs = decode_call(text)

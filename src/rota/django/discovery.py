@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -11,10 +12,13 @@ from typing import Any
 import django
 from django.apps import apps
 from django.conf import settings
+from django.db import connections
+from django.db.transaction import atomic
 from django.utils.module_loading import import_string, module_has_submodule
 
 from rota.app import Rota
 from rota.codec import kind_and_message
+from rota.django import sandbox
 from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
 from rota.django.framework import exception, is_task
@@ -55,14 +59,13 @@ def load_app(alias: str = "default") -> Rota:
 def load_at_first_use(alias: str) -> bool:
     """Load the app in a process that has not asked for that, and return whether this is done.
 
-    It never raises: a web process may lack what a task module imports, and an import that enqueues may be part of a cycle.
+    It never raises, because a web process may lack what a task module imports. During an import it waits, to cause no cycle.
     """
-    if not apps.ready:
+    if not apps.ready or current_origin().is_import:
         return False
-    errors = [error for name in _task_modules() if (error := _failure_of(partial(import_module, name)))]
+    modules = (*_task_modules(), *get_alias(alias).config.imports)
+    errors = [error for name in modules if (error := _failure_of(partial(import_module, name)))]
     errors = errors or list(filter(None, [_failure_of(partial(load_app, alias))]))
-    if errors and (origin := current_origin()).module not in ("", "__main__") and not origin.interactive:
-        return False
     for error in errors:
         log.warning(
             "this process could not load all of the project's tasks, so it may lack hooks that they register: %s",
@@ -72,12 +75,22 @@ def load_at_first_use(alias: str) -> bool:
     return True
 
 
-def _failure_of(call: Callable[[], object]) -> Exception | None:
+def _failure_of(call: Callable[[], object]) -> BaseException | None:
+    """A query that fails during an import must not break the caller's transaction."""
     try:
-        call()
-    except Exception as error:  # noqa: BLE001  # a module may raise anything
+        with ExitStack() as savepoints:
+            for connection in connections.all(initialized_only=True):
+                if connection.in_atomic_block and not connection.needs_rollback and _can_break(connection):
+                    savepoints.enter_context(atomic(connection.alias))
+            call()
+    except (Exception, SystemExit) as error:  # noqa: BLE001  # a module may raise anything
         return error
     return None
+
+
+def _can_break(connection: Any) -> bool:
+    """A test may count its queries, and has imported the modules for Django's checks."""
+    return connection.vendor == "postgresql" and not sandbox.active()
 
 
 def _task_modules() -> list[str]:

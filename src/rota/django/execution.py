@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, cast
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.utils.module_loading import import_string
@@ -20,9 +20,11 @@ from rota.django.framework import TaskContext, has_routine_receivers, signals, t
 from rota.django.parameters import Parameters
 from rota.django.results import row_of, stored_result
 from rota.django.task_class import option_hint
+from rota.execution.attempt import Attempt
+from rota.execution.lost_exceptions import warn
 from rota.model import AttemptRow, Failure, State
 from rota.rules.retry import RetryPolicy
-from rota.tasks.current_job import CurrentJob, current_job
+from rota.tasks.current_job import CurrentJob, attempt_of, current_job
 from rota.tasks.declaration.decorators import as_called
 from rota.tasks.hooks.registry import FailedAttempt
 
@@ -114,8 +116,11 @@ class Executor:
         return inspect.Signature(parameters[1:] if self.task.takes_context else parameters)
 
     def _aligned(self, args: Sequence[Any], kwargs: dict[str, Any]) -> tuple[Sequence[Any], dict[str, Any]]:
-        job = current_job()._claimed
-        return self._parameters.aligned(job.args, job.context, args, kwargs)
+        job = current_job()
+        call = self._parameters.aligned(job._claimed.context, args, kwargs)
+        if call.warning is not None:
+            warn(cast(Attempt, attempt_of(job)), call.warning)
+        return call.args, call.kwargs
 
     def _needs_start(self) -> bool:
         return bool(self.task.takes_context) or has_routine_receivers("task_started")

@@ -11,6 +11,7 @@ import msgspec
 from django.conf import settings
 from django.utils import timezone
 
+from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.failures import _STORED_NAMES
 from rota.django import exceptions
@@ -42,6 +43,7 @@ _NOT_ATTEMPTS = ("snoozed", "released")
 R = TypeVar("R")
 
 
+@hint_attributes("django result")
 class RotaTaskResult(TaskResult, Generic[R]):  # type: ignore[misc]
     """The `TaskResult` of this backend."""
 

@@ -13,6 +13,7 @@ from typing import Any, cast
 from weakref import WeakSet
 
 from django.db import connections
+from msgspec.structs import replace
 
 from rota.app import Rota
 from rota.stores.base import Store
@@ -80,8 +81,14 @@ def _forget_finished_jobs() -> None:
     """Keep the jobs that `setUpTestData` has run from running again: their effects are part of the class's data."""
     for callback in _deferred_writes():
         if isinstance(callback, DeferredInsert) and callback.done:
-            waiting = {row.id for row in callback.store.get([job.id for job in callback.jobs]) if not row.state.final}
-            callback.jobs = [job for job in callback.jobs if job.id in waiting]
+            stored = {job.id: callback.stored[job.id].id for job in callback.jobs}
+            parents = [each.parent for job in callback.jobs for each in job.after]
+            waiting = {row.id for row in callback.store.get([*stored.values(), *parents]) if not row.state.final}
+            callback.jobs = [
+                replace(job, after=tuple(each for each in job.after if each.parent in waiting or each.output))
+                for job in callback.jobs
+                if stored[job.id] in waiting
+            ]
         elif isinstance(callback, DeferredCall) and callback.done:
             callback.is_void |= any(row.state.final for row in callback.store.get(callback.jobs))
 

@@ -19,8 +19,13 @@ def warn_if_lost(attempt: Attempt, kind: type[Exception], stack: list[CallSite])
     """Check an exception that was created on this stack, innermost call first, and that has not ended the attempt."""
     own = str(getattr(attempt.task.function, "__module__", "")).partition(".")[0]
     if (problem := why_lost(kind, stack, own)) is not None:
-        _log_once(attempt.task.name, problem)
-        attempt.warn(problem)
+        warn(attempt, problem)
+
+
+def warn(attempt: Attempt, problem: str) -> None:
+    """Keep a warning with the job, and log it once for its task."""
+    _log_once(attempt.task.name, problem)
+    attempt.warn(problem)
 
 
 @lru_cache(256)

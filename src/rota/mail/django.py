@@ -100,7 +100,9 @@ def _anymail_options(message: Any) -> tuple[str, ...]:
 
 @lru_cache(64)
 def _warn_of_anymail(names: tuple[str, ...]) -> None:
-    log.warning("an email is queued without its %s: %s", ", ".join(names), _ANYMAIL_REMEDY)
+    log.warning(
+        "an email is queued without its %s, as one message to all its recipients: %s", ", ".join(names), _ANYMAIL_REMEDY
+    )
 
 
 @contextmanager

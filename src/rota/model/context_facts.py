@@ -50,7 +50,7 @@ OWNER = Fact("rota.user", str)
 """The user of the restricted grant that enqueued the job over HTTP."""
 METADATA = Fact("rota.metadata", dict[str, str])
 """The strings that `using(metadata=…)` and `on_enqueue` hooks attached."""
-PARAMETERS = Fact("rota.parameters", tuple[int, list[str]])
-"""The checksum of a Django task's payload, and the names of the parameters that its positional arguments were for."""
+PARAMETERS = Fact("rota.parameters", list[str])
+"""The parameters that the positional arguments of a Django task were for. The last may be such as `*items`."""
 POSITIONAL = Fact("rota.positional", int)
 """How many arguments the caller passed by position."""

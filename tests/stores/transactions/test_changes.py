@@ -6,10 +6,15 @@ from contextlib import AsyncExitStack, suppress
 from inspect import isawaitable
 from typing import Any
 
+import psycopg
 import pytest
+from django.db import transaction
 
+from rota import Transition
+from rota.model import ClaimRequest
+from rota.testing.contract.helpers import join
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import POSTGRES, SQLITE, Undone, driven
+from stores.transactions.drivers import POSTGRES, SQLITE, Undone, django_alias, driven
 
 
 @pytest.mark.slow(unless="^sqlite3$|^psycopg$|^asyncpg$")
@@ -43,3 +48,22 @@ def test_changes_follow_the_transaction(shop: Shop, driver: tuple[str, str]) -> 
     assert (found(), len(before)) == (before, len(jobs))
     driven(change(commit=True), blocking)
     assert found() == [("cancelled", 1), ("queued", 5), ("queued", 1), ("cancelled", 1)]
+
+
+def test_a_running_job_is_not_left_locked(postgres_shop: Shop, caplog: pytest.LogCaptureFixture) -> None:
+    app, jobs = postgres_shop.app, [postgres_shop.send_receipt.using(delay=0).enqueue(number) for number in range(2)]
+    [claimed] = app.store.claim(ClaimRequest(join(app.store, now=None), ("mail",), 1))
+    with psycopg.connect(postgres_shop.url) as connection, app.within(connection):
+        app.change(Transition.CANCEL, [job.id for job in jobs])
+        assert sorted((job.refresh().row.cancelling, str(job.status)) for job in jobs) == [(False, "queued"), (True, "running")]
+    assert (app.get(claimed.id).status, "it is running" in caplog.text) == ("running", True)
+
+
+def test_a_job_that_is_cancelled_before_a_store_elsewhere_gets_it_is_never_due(sqlite_shop: Shop) -> None:
+    app = sqlite_shop.app
+    with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), app.within(connection):
+        job = sqlite_shop.send_receipt.enqueue(1)
+        transaction.on_commit(lambda: ran.extend(app.drain()), using="shop")
+        job.cancel()
+        ran: list[object] = []
+    assert (ran, job.refresh().status) == ([], "cancelled")

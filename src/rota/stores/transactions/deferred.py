@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import logging
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import Generic, TypeVar
 
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
+from rota._utils.clock import SECOND, Micros, machine_now
 from rota.codec.failures import kind_and_message
 from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge
 from rota.model import Inserted, NewJob
@@ -17,6 +17,7 @@ from rota.stores.base import Store
 
 log = logging.getLogger("rota")
 _MAX_LOGGED_JOBS = 20
+_HOLD: Micros = 10 * SECOND
 
 T = TypeVar("T")
 
@@ -68,6 +69,16 @@ class DeferredInsert(Deferred):
     def _write(self) -> None:
         inserted = self.store.insert([self._after_holders(job) for job in self.jobs], self._now())
         self.stored = dict(zip((job.id for job in self.jobs), inserted, strict=True))
+
+    def hold_back(self, ids: Container[str]) -> None:
+        """Keep workers from these jobs until a later callback has cancelled them. If that is rolled back, they start late."""
+        soon = machine_now() + _HOLD
+        self.jobs = [
+            replace(job, run_at=None, delay=max(job.delay, _HOLD), max_delay=job.max_delay and max(job.max_delay, _HOLD))
+            if job.id in ids and (job.run_at or 0) < soon
+            else job
+            for job in self.jobs
+        ]
 
     def _after_holders(self, job: NewJob) -> NewJob:
         """Make a job follow the holder of its parent's key, as it would have if the parent's enqueue had known of that."""

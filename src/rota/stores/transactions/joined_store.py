@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any, TypeVar, cast
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError, NotSupported, StoreError
-from rota.model import Inserted, Lost, NewJob
+from rota.model import Changed, Edit, Inserted, Lost, NewJob, State, Transition
 from rota.stores.base import Store
 from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Steps
 from rota.stores.base.waiter import Waiter
@@ -34,9 +34,12 @@ class CannotJoin(Exception):
     """The connection is to the store's database, and still cannot carry a change."""
 
 
-def store_for_changes(store: Store, connection: object, loop: asyncio.AbstractEventLoop | None) -> Store:
+def store_for_changes(
+    store: Store, connection: object, loop: asyncio.AbstractEventLoop | None, cancel_running: Callable[[list[str]], None]
+) -> Store:
     """Return the store inside the connection's transaction, or the store itself if the connection commits each statement.
 
+    On Postgres, `cancel_running` gets the running jobs that are to be cancelled.
     Raises `WrongDatabase` or `NotSupported` if the store is elsewhere, and `CannotJoin`. It blocks.
     """
     adapter = any_adapter(connection)
@@ -49,6 +52,7 @@ def store_for_changes(store: Store, connection: object, loop: asyncio.AbstractEv
     if not isinstance(store, SqlStore):
         raise NotSupported(f"the store {store.url} cannot change jobs in your transaction")
     view = _ChangingStore(store, lambda: connection, loop)
+    view.cancel_running = cancel_running
     return cast(Store, view) if view.begin() else store
 
 
@@ -89,7 +93,43 @@ class JoinedStore(SqlStore):
                 database.run("back_to_mark")
 
 
+class _HasRunningJobs(Exception):
+    """Rolls a change back to its savepoint."""
+
+
 class _ChangingStore(JoinedStore):
+    cancel_running: Callable[[list[str]], None]
+
+    def change(
+        self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()
+    ) -> list[Changed]:
+        changed, running = self._except_running(partial(super().change, move, now=now, only=only), ids)
+        if running and move is Transition.CANCEL and (not only or State.RUNNING in only):
+            self.cancel_running(running)
+        return changed
+
+    def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
+        return self._except_running(partial(super().edit, edit, now=now, only=only), ids)[0]
+
+    def _except_running(
+        self, change: Callable[[Sequence[str]], list[Changed]], ids: Sequence[str]
+    ) -> tuple[list[Changed], list[str]]:
+        """Leave no lock on a running job: its worker would wait for that, and record no other outcome meanwhile."""
+        running: dict[str, Changed] = {}
+
+        def attempt(_: Run) -> dict[str, Changed]:
+            changed = {each.id: each for each in change([id for id in ids if id not in running])}
+            found = {id: each for id, each in changed.items() if each.before is State.RUNNING}
+            if found and self._joined.kind == "postgres":
+                running.update(found)
+                raise _HasRunningJobs
+            return changed | running
+
+        while True:
+            with suppress(_HasRunningJobs):
+                changed = self._joined.transaction(attempt)
+                return [changed[id] for id in ids], list(running)
+
     def begin(self) -> bool:
         """Begin a transaction as any statement would, and return whether it stays open."""
         database, dialect = self._joined, self.dialect()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import Callable
 from types import CodeType, FrameType
 from typing import Any
@@ -25,6 +26,12 @@ class Origin(Struct, frozen=True, eq=False):
     def reruns(self, earlier: Origin) -> bool:
         """Return whether this is a later run of the same module, or a later input of the same interactive session."""
         return self.module == earlier.module and self.code is not earlier.code
+
+    @property
+    def is_import(self) -> bool:
+        """Whether it is a module that another has imported. A thread that imports now could wait for it forever."""
+        file = getattr(sys.modules.get(self.module), "__file__", None)  # `exec` may borrow a module's name
+        return self.module != "__main__" and self.code is not None and self.code.co_filename == file
 
 
 def current_origin() -> Origin:

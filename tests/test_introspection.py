@@ -1,0 +1,19 @@
+"""Only the modules that the design page lists read other code's source, bytecode or other threads, or replace its parts."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[1]
+INSPECTS = re.compile(
+    r"^import (ast|dis)$|\.f_locals|_current_frames|\.__class__ = |callHandlers = |_pre_setup = ", re.MULTILINE
+)
+HARMLESS = {"_utils/memory.py"}
+"""It only makes a finished frame drop its variables."""
+
+
+def test_the_list_is_complete() -> None:
+    listed = set(re.findall(r"`([\w/]+\.py)`", (ROOT / "docs/internals/design.md").read_text("utf-8")))
+    package = ROOT / "src" / "rota"
+    found = {file.relative_to(package).as_posix() for file in package.rglob("*.py") if INSPECTS.search(file.read_text("utf-8"))}
+    assert "_introspection/awaited.py" in found
+    assert {path.removeprefix("_introspection/") for path in found} - listed - HARMLESS == set()
