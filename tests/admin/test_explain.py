@@ -71,7 +71,7 @@ def test_an_eager_job_reports_how_it_ended() -> None:
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 def test_a_custom_store_without_transfer_locks_can_be_explained(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(SqlStore, "built_in")
-    monkeypatch.delattr(SqlStore, "sealed")
+    monkeypatch.setattr(SqlStore, "sealed", None)
     job = app.send("t")
     assert app.explain(job.id).ahead == 0
     assert [problem.jobs for problem in app.check()] == [1]

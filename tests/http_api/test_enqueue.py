@@ -309,11 +309,14 @@ def test_a_request_that_an_earlier_release_left_pending_is_reported_and_its_repe
 
 
 def test_a_call_must_fit_the_parameters_of_a_django_task(memory):
+    import inspect
+
     from rota.django.codec import JsonSignature
+    from rota.django.parameters import Parameters
 
     def add(a, b=1): ...
 
-    memory.task(name="add")(add).signature = JsonSignature(add, must_bind=False)
+    memory.task(name="add")(add).signature = JsonSignature(add, Parameters("add", inspect.signature(add)), must_bind=False)
     client = TestClient(Api(memory, authorize=lambda _: Grant("ada")))
     for call, parameter in ({}, "a"), ({"args": [1, 2, 3]}, "args"), ({"kwargs": {"a": 1, "c": 2}}, "c"):
         response = client.post("/v1/tasks/add/jobs", json=call)

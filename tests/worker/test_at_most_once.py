@@ -259,7 +259,7 @@ def test_a_store_that_records_no_starts_is_refused_only_this_option(app: Rota) -
         assert [worker.records_starts for worker in app.store.workers()] == [False]
     app.task(name="charge", at_most_once=True)(lambda: None)
     for run in (app.drain, lambda: Worker(app)):
-        with pytest.raises(NotSupported, match="task charge has at_most_once=True"):
+        with pytest.raises(NotSupported, match="at_most_once: omit it for task charge"):
             run()
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from rota._utils.clock import Micros
 from rota.model import State
 from rota.model.admin import PrunePosition, Retention
-from rota.rules import retention as pruning
+from rota.rules import retention
 from rota.rules.options import MAX_INT32
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -26,7 +26,7 @@ def periods(
     for row in with_longest(store, [task for task in tasks.values() if task.retention], own, now):
         stored = own.get(row.name, {})
         own[row.name] = {**stored, **{state: max(age, stored.get(state, 0)) for state, age in row.retention.items()}}
-    return pruning.with_own_states(usual, own.values()) if given is None else given, own
+    return retention.with_own_states(usual, own.values()) if given is None else given, own
 
 
 def prune(store: Store, ages: Ages, limit: int, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
@@ -59,8 +59,8 @@ def _apply(
     """Apply the rules of these states until `counts` sum to `limit`. The rule that has waited longest goes first."""
     pruner, current = extended(store), store.vitals().now if now is None else now
     stored = pruner.prune_positions()
-    positions = {name: each for name, each in stored.items() if 0 <= current - each.began < pruning.SWEEP_INTERVAL}
-    rules, start = pruning.rules(ages, own), PrunePosition(0, current)
+    positions = {name: each for name, each in stored.items() if 0 <= current - each.began < retention.SWEEP_INTERVAL}
+    rules, start = retention.rules(ages, own), PrunePosition(0, current)
     for name in sorted(rules, key=lambda name: positions.get(name, start).finished_at + rules[name].age):
         if (left := limit - sum(counts.values())) <= 0:
             break

@@ -16,7 +16,7 @@ from rota.codec.json_values import check_size
 from rota.errors import NotSupported
 from rota.model import NewJob, ScheduleChange, ScheduleRecords
 from rota.rules.options import UNNAMED, check_name, new_job
-from rota.rules.schedules import changes as schedule_changes
+from rota.rules.schedules import changes
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.options import INHERITABLE, all_except
 from rota.rules.schedules.runs import Timing
@@ -64,7 +64,7 @@ class ScheduleEdit:
         cls, client: ClientProtocol, timing: Timing, job: NewJob, given: Container[str], connection: object
     ) -> ScheduleEdit:
         def rule(declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
-            saved = schedule_changes.save(timing, job, declared, found, now, inherit=all_except(given))
+            saved = changes.save(timing, job, declared, found, now, inherit=all_except(given))
             if timing.name is UNNAMED and found.stored is not None and decode(found.stored.job.args) != decode(job.args):
                 _warn_of_replacement(job.task)
             return saved
@@ -90,9 +90,9 @@ class ScheduleEdit:
         if new:
             if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
                 job = replace(job, fair=known.fair.add_to(job, *known.signature.decode(job.args)).fair)
-            rule = partial(schedule_changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))
+            rule = partial(changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))
             return cls(client, "save_schedule", *key, rule, None)
-        return cls(client, "save_schedule", *key, partial(schedule_changes.edit, *key, form), None)
+        return cls(client, "save_schedule", *key, partial(changes.edit, *key, form), None)
 
     def preview(self) -> ScheduleRecords:
         """Return the records as `apply` would leave them, or raise its error. Changes nothing."""

@@ -10,7 +10,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.admin import Total
 from rota.admin.counts import unfinished_counts
-from rota.admin.health import check as health
+from rota.admin.health import check
 from rota.admin.health.problems.kinds import Problem
 from rota.admin.health.problems.schedules import current_schedules
 from rota.admin.health.wait_limits import WaitLimits
@@ -73,8 +73,8 @@ def read_snapshot(app: Rota) -> Snapshot:
         due_schedules=_due_schedules(app, schedules, now),
         held_by_limit=_held_by_limit(app),
         signals=summarize(store) if any(count.state is State.SCHEDULED for count in counts) else Waits().summary(),
-        problems=health.check(store, WaitLimits(), app.now(), registry=app._schedule_registry, counts=counts, long_lived=True)
-        + health.check_jobs(store, now, counts=counts, tasks=app.tasks),
+        problems=check.check(store, WaitLimits(), app.now(), registry=app._schedule_registry, counts=counts, long_lived=True)
+        + check.check_jobs(store, now, counts=counts, tasks=app.tasks),
         totals=app.history_totals() if supports(store, Feature.HISTORY) else None,
     )
 

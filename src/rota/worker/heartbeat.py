@@ -18,7 +18,7 @@ from rota.errors import SchemaMismatch, StoreUnavailable
 from rota.execution.attempt import CANCELLED, Attempt
 from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.hooks.relay import HookRelay
-from rota.execution.limits import changes as limit_changes
+from rota.execution.limits import changes
 from rota.execution.limits.changes import PermitBackfill, StaleHolds
 from rota.execution.rescuer import Rescuer
 from rota.model import HeartbeatResult, Report
@@ -279,7 +279,7 @@ class Heartbeat:
             self._notify()
         self._relay.flush(self._registration.id)
         if self._app._limit_registry is None:
-            limit_changes.requeue_held(self._store, self._registration.id, self._app.now())
+            changes.requeue_held(self._store, self._registration.id, self._app.now())
         else:
             workers = self._store.workers()
             for each in self._limit_changes:

@@ -18,7 +18,7 @@ KEYS = list("abcde")
 
 @pytest.fixture(autouse=True)
 def pages_of_two(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("transfer.endpoints.PAGE_SIZE", "key_sizes._PAGE", "lasting_keys._PAGE", "schedules._PAGE"):
+    for name in ("transfer.endpoints.PAGE_SIZE", "limits.key_sizes._PAGE", "keys._PAGE", "schedules._PAGE"):
         monkeypatch.setattr(f"rota.admin.{name}", 2)
 
 

@@ -255,7 +255,7 @@ def test_an_error_has_the_servers_message(error: Exception, kind: type[StoreErro
 
 
 def test_a_connection_of_the_callers_own_is_refused_with_what_to_do_instead(server: RedisServer) -> None:
-    with closing(open_store(server.url())) as store, pytest.raises(NotSupported, match=r"\(an outbox\)"):
+    with closing(open_store(server.url())) as store, pytest.raises(NotSupported, match=r"enqueue after the commit"):
         store.dialect()
 
 

@@ -51,8 +51,8 @@ def test_changes_follow_the_transaction(shop: Shop, driver: tuple[str, str]) -> 
 
 
 def test_a_running_job_is_not_left_locked(postgres_shop: Shop, caplog: pytest.LogCaptureFixture) -> None:
-    app, jobs = postgres_shop.app, [postgres_shop.send_receipt.using(delay=0).enqueue(number) for number in range(2)]
-    [claimed] = app.store.claim(ClaimRequest(join(app.store, now=None), ("mail",), 1))
+    app, jobs = postgres_shop.app, [postgres_shop.send_receipt.enqueue(number) for number in range(2)]
+    [claimed] = app.store.claim(ClaimRequest(join(app.store, now=None), ("default",), 1))
     with psycopg.connect(postgres_shop.url) as connection, app.within(connection):
         app.change(Transition.CANCEL, [job.id for job in jobs])
         assert sorted((job.refresh().row.cancelling, str(job.status)) for job in jobs) == [(False, "queued"), (True, "running")]

@@ -113,7 +113,7 @@ def test_a_transaction_that_failed_before(postgres_shop: Shop) -> None:
 def test_a_transaction_that_may_only_read(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         connection.read_only = True
-        with pytest.raises(StoreUnavailable, match=r"your transaction is read-only .*: enqueue in a read-write"):
+        with pytest.raises(StoreUnavailable, match=r"your transaction is read-only .*: use a read-write"):
             postgres_shop.send_receipt.using(connection=connection).enqueue(1)
         connection.rollback()
 

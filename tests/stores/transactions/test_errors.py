@@ -77,7 +77,7 @@ def test_a_file_is_the_same_by_whatever_name(sqlite_shop: Shop, tmp_path: Path) 
 def test_a_session_with_a_bind_for_each_class_gets_the_remedy(sqlite_shop: Shop) -> None:
     base: Any = declarative_base()
     with an_engine(sqlite_shop.url) as engine, Session(binds={base: engine}) as session:
-        with pytest.raises(ConfigError, match=r"pass the connection to the store's database, session\.connection\("):
+        with pytest.raises(ConfigError, match=r"use its connection to the store's database, session\.connection\("):
             sqlite_shop.send_receipt.using(connection=session).enqueue(1)
         with session.begin():
             connection = session.connection(bind_arguments={"bind": engine})

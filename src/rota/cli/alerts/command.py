@@ -11,6 +11,7 @@ from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
+from typing import NoReturn
 
 import click
 
@@ -37,7 +38,7 @@ _SHUTDOWN_GRACE = 3.0
 
 def run_alerts(
     ctx: click.Context, options: AlertOptions, stores: Sequence[str], check: Callable[[Rota], Sequence[Problem]], timeout: float
-) -> None:
+) -> NoReturn:
     """Send the test message, or watch until SIGTERM or Ctrl+C. A store has `timeout` seconds for each `check`."""
     with ExitStack() as stack:
         hide_library_logs()
@@ -66,6 +67,7 @@ def run_alerts(
             next_round = monotonic() + options.interval
             _run_unless_stopped(watcher.run_round, stop)
             stop.wait(next_round - monotonic())
+    ctx.exit(0)
 
 
 def _run_unless_stopped(run_round: Callable[[], None], stop: Stop) -> None:

@@ -25,7 +25,7 @@ from rota.cli.params import duration
 from rota.codec import encode_untyped
 from rota.errors import ConfigError
 from rota.model import State
-from rota.rules.schedules import changes as schedule_changes
+from rota.rules.schedules import changes
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.options import INHERITABLE
@@ -233,9 +233,7 @@ def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: boo
       rota schedules delete shop.tasks.report --removed
     """
     app = open_existing_app(ctx)
-    if not ScheduleEdit.named(
-        app._client, schedule_changes.purge if removed else schedule_changes.delete, task, name, None
-    ).apply():
+    if not ScheduleEdit.named(app._client, changes.purge if removed else changes.delete, task, name, None).apply():
         _find(app, task, name)
         raise ConfigError(f"schedule {name!r} of {task} is from code: if the code no longer has it, pass --removed")
     _audit(app, "delete", "deleted", task, name)

@@ -8,7 +8,7 @@ from werkzeug.wrappers import Response
 
 from rota.admin import Problem
 from rota.admin.arguments import can_enqueue
-from rota.admin.health import check as health
+from rota.admin.health import check
 from rota.admin.health.problems.kinds import HANGS, Severity, most_severe_first
 from rota.admin.messages.signal_waits import Waits, read_waits
 from rota.admin.queues import active_pauses
@@ -64,8 +64,8 @@ def show(page: Page) -> Response:
 
 def problems_of(page: Page) -> list[Problem]:
     site, app = page.site, page.app
-    problems = health.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
-    problems += health.check(
+    problems = check.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
+    problems += check.check(
         page.store, site.max_wait, app.now(), site.max_pause, app._schedule_registry, site.ignore, counts=page.counts
     )
     return most_severe_first(problems)

@@ -10,8 +10,8 @@ from rota.model import Filter, JobRow, Link, State
 from rota.stores.base.search import PREVIEW_LENGTH
 from rota.stores.redis import records
 from rota.stores.redis.client import Client, batched
-from rota.stores.redis.dependencies import links as workflows
-from rota.stores.redis.search import find as search
+from rota.stores.redis.dependencies import links
+from rota.stores.redis.search import find
 
 _PER_SCRIPT = 50
 """The server reads each value whole, so a script reads few."""
@@ -30,16 +30,16 @@ class RedisPreviews:
         return [row for batch in batches for row in records.jobs(self._client.run("get", batch, self._bytes))]
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
-        return search.find(self._client, which, limit, before, self._bytes)
+        return find.find(self._client, which, limit, before, self._bytes)
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return search.latest(self._client, state, limit, self._bytes)
+        return find.latest(self._client, state, limit, self._bytes)
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
-        return workflows.links(self._client, job, limit, name, after, _read_links)
+        return links.links(self._client, job, limit, name, after, _read_links)
 
     def steps(self, job: str) -> list[Link]:
-        return workflows.steps(self._client, job, _read_links)
+        return links.steps(self._client, job, _read_links)
 
 
 def _bytes_for(length: int) -> int:
@@ -52,6 +52,6 @@ def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], ste
         for at, parent, strict, output, outcome, result, last in _links(
             client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
         ):
-            reason, arrival = workflows.reason_and_arrival(parent, last)
+            reason, arrival = links.reason_and_arrival(parent, last)
             name, n = batch[at]
             yield Link(job, name, n, parent and records.canonical_id(parent), strict, output, outcome, result, reason, arrival)

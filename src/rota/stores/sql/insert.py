@@ -15,7 +15,7 @@ from rota.stores.sql import rows
 from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import Linker
-from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys import lasting
 from rota.stores.sql.keys.debounce import replace_steps
 
 
@@ -47,7 +47,7 @@ def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[I
         results = [each for chunk in chunked(ordered) for each in add_detached(run, chunk, now)]
         return linker.link(run, restore_order(free, ordered, results))
 
-    return lasting_keys.add_requests(run, jobs, now, add_all)
+    return lasting.add_requests(run, jobs, now, add_all)
 
 
 def add_detached(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
@@ -103,7 +103,7 @@ def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool)
     if not any(map(has_options, jobs)):
         return (yield from add_steps(jobs, now, lock=lock))
     if any(job.key_for is not None for job in jobs):
-        return (yield from lasting_keys.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock)))
+        return (yield from lasting.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock)))
     return (yield from _add_in_groups(jobs, now, lock))
 
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from rota.model import Filter, JobRow, Link, State
 from rota.stores.sql import rows
 from rota.stores.sql.database import Database
-from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.steps import save
 
 
 class SqlReader:
@@ -36,7 +36,7 @@ class SqlReader:
             return []
         query = "links" if name is None else "named_links"
         params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
-        return [workflows.link(row) for row in self._database.read(query + self._suffix, params)]
+        return [save.link(row) for row in self._database.read(query + self._suffix, params)]
 
     def steps(self, job: str) -> list[Link]:
-        return [workflows.link(row) for row in self._database.read("steps" + self._suffix, {"job_id": job})]
+        return [save.link(row) for row in self._database.read("steps" + self._suffix, {"job_id": job})]

@@ -18,7 +18,7 @@ from rota.model.lasting_keys import KeyName
 from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
 from rota.stores.sql import rows
-from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys import lasting
 from rota.stores.sql.steps.save import link
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.deferred import DeferredInsert
@@ -148,7 +148,7 @@ def _find_steps(task: str | None, states: tuple[State, ...], parents: bool) -> S
             break
         before = found[-1].id
     if parents:
-        keys = {key.job: key for key in (yield from lasting_keys.find_steps(_key_names(found)))}
+        keys = {key.job: key for key in (yield from lasting.find_steps(_key_names(found)))}
         for index, row in enumerate(found):
             found[index] = linked(row, (yield from _link_steps(row.id)), keys)
     return found[::-1]

@@ -16,7 +16,7 @@ from rota.rules.dependencies import unknown_parent
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.connection import Connection
-from rota.stores.redis.keys import store as lasting_keys
+from rota.stores.redis.keys import store as keys
 from rota.stores.redis.script_loader import command, load_command, script
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.collisions import IdCollision, check_repeats
@@ -104,7 +104,7 @@ def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str]
     earlier: set[str] = set()
     outside: dict[str, str] = {}
     lasting = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]
-    duplicates = lasting_keys.held(client, lasting, now) if lasting else ()
+    duplicates = keys.held(client, lasting, now) if lasting else ()
     for job in chunk:
         after = () if job.key_for and (job.task, job.key) in duplicates else job.after
         outside.update((link.parent, job.id) for link in after if link.parent not in earlier and link.parent not in seen)

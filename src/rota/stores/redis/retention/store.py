@@ -14,8 +14,8 @@ from rota.stores.redis.client import MAX_PER_SCRIPT
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.jobs import transitions
 from rota.stores.redis.jobs.transitions import decode_counts
-from rota.stores.redis.keys import store as redis_keys
-from rota.stores.redis.limits import store as limit_state
+from rota.stores.redis.keys import store as keys
+from rota.stores.redis.limits import store as limits
 from rota.stores.redis.repair import Repair
 
 _MAINTENANCE_INTERVAL = 10.0
@@ -32,8 +32,8 @@ class RedisRetention(RedisFeature):
         is_behind = 0 < limit <= sum(deleted.values())
         if not is_behind or monotonic() >= self._maintain_by:  # these take more round trips than the batch
             self._maintain_by = monotonic() + _MAINTENANCE_INTERVAL
-            limit_state.prune_partitions(self._client, now)
-            redis_keys.prune(self._client, now)
+            limits.prune_partitions(self._client, now)
+            keys.prune(self._client, now)
             self._repair.advance(now)
         return deleted
 

@@ -15,8 +15,7 @@ from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
-from rota.stores.redis.search import find as search
-from rota.stores.redis.search import reads, stats
+from rota.stores.redis.search import find, reads, stats
 from rota.stores.redis.search.reads import index_pages
 from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
 
@@ -30,7 +29,7 @@ _overdue = msgpack.Decoder(tuple[int, list[tuple[str, str, int]]]).decode
 
 class RedisSearch(RedisFeature):
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
-        return search.find(self._ready(), which, limit, before)
+        return find.find(self._ready(), which, limit, before)
 
     def counts(self) -> list[Count]:
         """`Store.counts`.
@@ -64,7 +63,7 @@ class RedisSearch(RedisFeature):
         return stats.throughput(self._ready(), span, now)
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return search.latest(self._ready(), state, limit)
+        return find.latest(self._ready(), state, limit)
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         client = self._ready()

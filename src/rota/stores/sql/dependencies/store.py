@@ -10,13 +10,13 @@ from rota.model.workflows import VERSION_LINK
 from rota.stores.sql import rows
 from rota.stores.sql.feature import MIN_ID, SqlFeature
 from rota.stores.sql.previews import SqlReader
-from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.steps import save
 
 
 class SqlDependencies(SqlFeature):
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         if name == VERSION_LINK:
-            return workflows.version_links(self._database.read, job)
+            return save.version_links(self._database.read, job)
         return SqlReader(self._database).links(job, limit, name, after)
 
     def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
@@ -33,7 +33,7 @@ class SqlDependencies(SqlFeature):
         return next(map(rows.job, self._database.read("halted_job", {"name": sequence})), None)
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
-        return next(map(workflows.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)
+        return next(map(save.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return [id for (id,) in self._database.read("followed", {"ids": list(ids)})]

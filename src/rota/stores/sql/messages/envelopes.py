@@ -29,7 +29,7 @@ from rota.stores.shared.unread import Undelivered, log_undelivered
 from rota.stores.sql.database import Database, Run, run_steps
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import insert_steps
-from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys import lasting
 from rota.stores.sql.messages.inbox import append_steps
 from rota.stores.sql.rows import as_json
 
@@ -67,7 +67,7 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     new, id_key = envelope.job, envelope.id_key
     yield from require_steps(ENVELOPES)
     yield from _lock_steps((new.task, new.key or ""))
-    if id_key is not None and (yield from lasting_keys.reserve_steps({(NO_TASK, id_key): new}, now)):
+    if id_key is not None and (yield from lasting.reserve_steps({(NO_TASK, id_key): new}, now)):
         return Delivery(Posted.DUPLICATE)
     # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
     holder = yield from _holder(envelope)

@@ -16,7 +16,7 @@ from rota.stores.sql.dependencies.links import TAGS
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.messages import envelopes, signals
 from rota.stores.sql.messages import inbox as messages
-from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.steps import save
 
 
 class SqlMessages(SqlFeature):
@@ -50,10 +50,10 @@ class SqlMessages(SqlFeature):
 
     def unread_messages(self, job: str, limit: int) -> list[Link]:
         found = self._database.read("unread_messages", {"job_id": job, "name": inbox_name(""), "limit": limit})
-        return list(map(workflows.link, found))
+        return list(map(save.link, found))
 
     def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
-        return list(map(workflows.link, self._database.read("first_links", {"job_id": job, "names": list(names)})))
+        return list(map(save.link, self._database.read("first_links", {"job_id": job, "names": list(names)})))
 
     def last_items(self, job: str) -> list[Link]:
-        return [workflows.link(row) for row in self._database.read("last_items", {"job_id": job} | TAGS)]
+        return [save.link(row) for row in self._database.read("last_items", {"job_id": job} | TAGS)]

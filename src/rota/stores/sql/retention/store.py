@@ -12,7 +12,7 @@ from rota.model import NEVER, State
 from rota.model.admin import PrunePosition, PruneRule
 from rota.stores.sql import rows, transitions
 from rota.stores.sql.feature import SqlFeature
-from rota.stores.sql.keys import lasting as lasting_keys
+from rota.stores.sql.keys import lasting
 
 _WINDOW = 10_000
 """About the most jobs that one query examines."""
@@ -43,7 +43,7 @@ class SqlRetention(SqlFeature):
             self._database.send([("prune_partitions", {"limit": _PARTITIONS_PER_JOB * limit, "now": now})], durable=False)
         [(recheck_too_late, schedules_expired, keys_expired)] = self._database.read("maintenance_due", {"now": now})
         if keys_expired:
-            lasting_keys.prune(self._database, now)
+            lasting.prune(self._database, now)
         if schedules_expired:
             self._database.send([("prune_schedules", {"now": now})], durable=False)
         if recheck_too_late:

@@ -15,7 +15,7 @@ from rota.stores.sql.dependencies.settle import one_by_one
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.messages import signals
 from rota.stores.sql.previews import SqlReader
-from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.steps import save
 
 
 class SqlSteps(SqlFeature):
@@ -46,9 +46,9 @@ class SqlSteps(SqlFeature):
         now: Micros | None = None,
     ) -> Appended:
         step = (worker, job, claim, known, name, result)
-        if not children and workflows.save_at_once(self._database.send, *step):
+        if not children and save.save_at_once(self._database.send, *step):
             return Appended.SAVED
-        return self._database.transaction(lambda run: workflows.save_step(run, *step, children, now))
+        return self._database.transaction(lambda run: save.save_step(run, *step, children, now))
 
     def server_start(self) -> int:
         return int(self._database.read("server_start", {})[0][0])
@@ -65,13 +65,13 @@ class SqlSteps(SqlFeature):
         return self._database.fast_transaction(lambda send, _: add(one_by_one(send)))
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
-        self._database.transaction(lambda run: run_steps(run, workflows.mark_steps(worker, job, claim)))
+        self._database.transaction(lambda run: run_steps(run, save.mark_steps(worker, job, claim)))
 
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
-        self._database.transaction(lambda run: run("reset_attempts", workflows.claim_params(worker, job, claim)))
+        self._database.transaction(lambda run: run("reset_attempts", save.claim_params(worker, job, claim)))
 
     def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
-        return self._database.transaction(lambda run: workflows.pin_version(run, worker, job, claim, version))
+        return self._database.transaction(lambda run: save.pin_version(run, worker, job, claim, version))
 
     def version_counts(self) -> list[VersionCount]:
         found = self._database.read("version_counts", {})
@@ -80,7 +80,7 @@ class SqlSteps(SqlFeature):
     def replace_children(
         self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
     ) -> bool:
-        return self._database.transaction(lambda run: workflows.replace_children(run, worker, job, claim, name, children, now))
+        return self._database.transaction(lambda run: save.replace_children(run, worker, job, claim, name, children, now))
 
     def with_links(self, ids: Sequence[str]) -> list[str]:
         return [id for (id,) in self._database.read("with_links", {"ids": list(ids)})]

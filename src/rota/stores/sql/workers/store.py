@@ -16,7 +16,7 @@ from rota.stores.sql import migrate, rows, transitions
 from rota.stores.sql.database import Run
 from rota.stores.sql.dependencies.settle import settle_if_pending
 from rota.stores.sql.feature import SqlFeature
-from rota.stores.sql.steps import save as workflows
+from rota.stores.sql.steps import save
 
 
 class SqlWorkers(SqlFeature):
@@ -100,7 +100,7 @@ class SqlWorkers(SqlFeature):
             unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
             owned, gathers = self._database.send([call, unmarked])
             if gathers:
-                self._database.transaction(lambda run: workflows.mark_gathers(run, gathers))
+                self._database.transaction(lambda run: save.mark_gathers(run, gathers))
         else:
             [owned] = self._database.send([call], durable=False)
         results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
