@@ -287,7 +287,7 @@ def test_extreme_expiry_times_can_be_stored_and_explained(shop: Shop) -> None:
 @ONE_STORE
 def test_a_store_that_would_ignore_an_option_refuses_it(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     for method in ("built_in", "cancel_expired", "debounce"):
-        monkeypatch.setattr(SqlStore, method, None)
+        monkeypatch.delattr(SqlStore, method)
     for task in (shop.note.using(expires=5), shop.note.using(key="k", replace=True)):
         with pytest.raises(NotSupported, match="does not support"):
             task.enqueue_many([(1,)])

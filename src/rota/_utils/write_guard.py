@@ -1,13 +1,12 @@
-"""Lets a rehearsal refuse what task code asks Rota to write or send, whichever app or mailer it asks."""
+"""Lets a rehearsal, or a replay that has gone astray, refuse what task code asks Rota to write or send, through any app."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import NoReturn
 
-Refuse = Callable[[str], NoReturn]
+Refuse = Callable[[str], None]
 """Takes what the code tried, such as "enqueues a job"."""
 
 refusal: ContextVar[Refuse | None] = ContextVar("rota_refusal", default=None)

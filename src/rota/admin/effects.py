@@ -59,7 +59,7 @@ def effects_of(
     edges, causes = cancelled_followers(store, [job.id for job in finished], _MAX_FOLLOWERS)
     later = [job for job in jobs if job.state is State.SCHEDULED and job.earliest > now]
     types = extended(store).error_types([job.id for job in later]) if later else {}
-    early = sum(not is_retrying(job, types.get(job.id)) for job in later)
+    early = sum(not is_retrying(store, job, types.get(job.id)) for job in later)
     succeeded = sum(job.state is State.SUCCEEDED for job in jobs)
     return Effects(
         partial or len(edges) >= _MAX_FOLLOWERS,

@@ -102,11 +102,11 @@ def groups_among(store: Store, rows: Iterable[JobRow]) -> list[FailureGroup]:
     """Group those of these jobs that have failed or wait for a retry, the largest group first."""
 
     def failing() -> Iterator[tuple[FailedJob, bool]]:
-        rest = (row for row in rows if row.state is State.FAILED or (row.attempt and row.reason is not None))
+        rest = (row for row in rows if row.state is State.FAILED or row.reason is not None)
         while batch := list(islice(rest, _BATCH)):
             types = extended(store).error_types([row.id for row in batch])
             for row in batch:
-                if (retries := is_retrying(row, types.get(row.id))) or row.state is State.FAILED:
+                if (retries := is_retrying(store, row, types.get(row.id))) or row.state is State.FAILED:
                     error = (row.reason or "")[:MAX_ERROR_LENGTH]
                     yield FailedJob(row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), error), retries
 

@@ -395,7 +395,7 @@ class _Scan:
         with_reason = [row.id for row in rows if row.reason is not None] if needs_types else []
         types = extended(self._store).error_types(with_reason) if with_reason else {}
         if search.by_failure:
-            rows = [row for row in rows if row.state is State.FAILED or is_retrying(row, types.get(row.id))]
+            rows = [row for row in rows if row.state is State.FAILED or is_retrying(self._store, row, types.get(row.id))]
         if (group := search.error_group) is not None:
             rows = [row for row in rows if group == group_id(row.task, types.get(row.id, ""), masked(row.reason or ""))]
         if by_error:
@@ -432,9 +432,11 @@ class _Scan:
         return values
 
 
-def is_retrying(job: JobRow, error_type: str | None) -> bool:
-    """Return whether a job waits for a retry. `error_type` is that of its last attempt."""
-    return job.state in WAITING and job.attempt > 0 and bool(error_type)
+def is_retrying(store: Store, job: JobRow, error_type: str | None) -> bool:
+    """Return whether a job waits for a retry, or for that of a step. `error_type` is that of its last attempt."""
+    if job.state not in WAITING or not error_type:
+        return False
+    return job.attempt > 0 or any(each.outcome == "snoozed" for each in extended(store).last_attempts(job.id, 1)[0])
 
 
 def _workflows(store: Store, candidates: Iterator[tuple[str, bool]]) -> Iterator[tuple[str, bool]]:

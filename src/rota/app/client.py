@@ -538,6 +538,12 @@ class Client:
         """Does no I/O, so a coroutine may call it."""
         return extended(self.app.store).waiter(id) if self.app._lazy_store.is_open else Waiter()
 
+    def check_may_block(self, job: JobRow) -> None:
+        if running_loop() is not None:
+            from rota.tasks.blocking_wait import check_not_deadlocked
+
+            check_not_deadlocked(self.app, job)
+
     def parent(self, link: Link) -> Parent:
         return Parent(link, self._parent_result, self.link_store)
 

@@ -682,8 +682,11 @@ class Attempt:
 
     def check_not_halted(self) -> None:
         """Raise again what a step raised to end this run, in case the task has swallowed it."""
-        if self.step_run is not None and (halt := self.step_run.halt) is not None:
-            raise halt
+        if self.step_run is not None:
+            if not self.finishing:
+                self.step_run._run.notice_new_classes()
+            if (halt := self.step_run.halt) is not None:
+                raise halt
 
     def finish_within(self, connection: object, result: object) -> None:
         """See `CurrentJob.finish_within`."""

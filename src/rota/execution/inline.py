@@ -24,7 +24,7 @@ from rota.execution.history.recorder import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hooks.after import AfterHooks, RestoreContext
 from rota.execution.hooks.relay import HookRelay
 from rota.execution.isolation.child import Child
-from rota.execution.limits.changes import PermitBackfill, requeue_held
+from rota.execution.limits.changes import PermitBackfill, StaleHolds, requeue_held
 from rota.execution.logs.capture import capturing_prints
 from rota.execution.logs.saver import LogSaver, save_call, uses_logs
 from rota.execution.outcomes import fail_before_start
@@ -174,6 +174,7 @@ def _registered_worker(config: InlineConfig) -> Iterator[str]:
     if config.limits is not None:
         config.limits.check_store(config.store)
         PermitBackfill(config.store, config.limits, config.clocks.due).begin()
+        StaleHolds(config.store, config.limits, config.tasks, config.clocks.due).run()
     worker = _worker_row(config)
     config.store.join(worker, config.clocks.now())
     try:

@@ -100,7 +100,8 @@ def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
     try:
         if attempt.step_run is not None:
             attempt.step_run.close()
-        return decide(end, attempt.job, attempt.task.policy, jitter, attempt.task.limits)
+        outcome = decide(end, attempt.job, attempt.task.policy, jitter, attempt.task.limits)
+        return outcome if attempt.step_run is None else attempt.step_run.with_step_failure(outcome)
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
         return Failed(failure_of(error))

@@ -37,6 +37,7 @@ class JobControl(Exception):
 class Retry(JobControl):
     """Fail this attempt and retry `after` seconds (or a `timedelta`), overriding the retry policy.
 
+    Without `after`, the delay is that of the task's policy, or of the default policy if the task's would not retry.
     The attempt counts. If it was the last one, the job fails with `reason`.
 
     `limit=True` also starts a cooldown: until the delay is over, no worker starts a job under this job's rate limits, or under
@@ -49,10 +50,14 @@ class Retry(JobControl):
     """
 
     def __init__(
-        self, after: float | timedelta | str, reason: str = "the task asked for another attempt", *, limit: bool | str = False
+        self,
+        after: float | timedelta | str | None = None,
+        reason: str = "the task asked for another attempt",
+        *,
+        limit: bool | str = False,
     ) -> None:
         super().__init__(reason)
-        self.wait: Micros = to_delay(after, "after")
+        self.wait: Micros | None = None if after is None else to_delay(after, "after")
         if not isinstance(limit, bool | str):
             raise ConfigError(f"limit={limit!r}: pass True, or the name of one of the task's limits")
         self.limit = limit

@@ -95,6 +95,10 @@ class Snoozed(Struct, frozen=True):
     """Whether a signal, a child that fails or its last child ends the wait early. If it is `parked`, nothing else does."""
     continuation: Continuation | None = None
     """Set if the job continues as new. See `ExtendedStore.take_message`."""
+    failure: Failure | None = None
+    """The error of a step that waits for its next attempt. A store keeps it like that of `Again`."""
+    has_failed: bool = False
+    """Whether that attempt was made in this run."""
 
 
 class Released(Struct, frozen=True):

@@ -66,7 +66,7 @@ def check_mode(mode: LogMode | None) -> LogMode | None:
 
 def keeps_log(mode: LogMode, outcome: Outcome) -> bool:
     """Return whether a run that ended with this outcome keeps its log."""
-    return mode == "all" or not isinstance(outcome, Succeeded | Snoozed)
+    return mode == "all" or (outcome.has_failed if isinstance(outcome, Snoozed) else not isinstance(outcome, Succeeded))
 
 
 def encode_entries(entries: list[Entry]) -> str:

@@ -11,7 +11,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Outcome, Released, Snoozed, State, Succeeded
 from rota.model.control import Abandon, Retry, Snooze, Suspend
 from rota.rules.limits import Declared, cooldown_limits
-from rota.rules.retry import BadWait, RetryPolicy
+from rota.rules.retry import DEFAULT, BadWait, RetryPolicy
 from rota.rules.suggestions import did_you_mean
 
 MAX_UNKNOWN_RELEASES = 12
@@ -62,11 +62,11 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
         case Raised(Abandon() as abandon, failure):
             return Failed(failure, cause=abandon._cause)
         case Raised(Retry() as retry, failure) if retry.limit:
-            return _with_cooldown(retry, failure, job, limits)
+            return _with_cooldown(retry, requested_wait(retry, job.attempt, policy, draw), failure, job, limits)
         case Raised(_, failure) if job.attempt >= job.max_attempts:
             return Failed(failure)
         case Raised(Retry() as retry, failure):
-            return Again(failure, retry.wait)
+            return Again(failure, requested_wait(retry, job.attempt, policy, draw))
         case Raised(error, failure):
             return _by_policy(error, failure, job, policy, draw)
         case _:
@@ -106,15 +106,24 @@ def is_retained(outcome: Outcome, kept: frozenset[State]) -> bool:
             assert_never(outcome)
 
 
-def _with_cooldown(retry: Retry, failure: Failure, job: Claimed, limits: Sequence[Declared]) -> Outcome:
+def requested_wait(retry: Retry, attempt: int, policy: RetryPolicy, draw: float) -> Micros:
+    """Return the delay after a `Retry`: its own, or else the policy's, or else the default one."""
+    try:
+        wait = policy.wait(attempt, retry, draw) if retry.wait is None else retry.wait
+    except BadWait as bad:
+        wait = bad.fallback
+    return (DEFAULT.wait(attempt, retry, draw) or 0) if wait is None else wait
+
+
+def _with_cooldown(retry: Retry, wait: Micros, failure: Failure, job: Claimed, limits: Sequence[Declared]) -> Outcome:
     """Return a retry, or the final failure, with a cooldown for the selected limits. The message reports a missing limit."""
     names = cooldown_limits(retry.limit, limits)
     if not names:
         available = ", ".join(repr(limit.name) for limit in limits) or "none"
         message = f"{failure.message} (limit={retry.limit!r} matches no limit: the limits of {job.task} are {available})"
         failure = Failure(failure.type, message, failure.trace)
-    cooldown = Cooldown(names, retry.wait) if names else None
-    return Failed(failure, cooldown) if job.attempt >= job.max_attempts else Again(failure, retry.wait, cooldown)
+    cooldown = Cooldown(names, wait) if names else None
+    return Failed(failure, cooldown) if job.attempt >= job.max_attempts else Again(failure, wait, cooldown)
 
 
 def _by_policy(error: BaseException, failure: Failure, job: Claimed, policy: RetryPolicy, draw: float) -> Outcome:

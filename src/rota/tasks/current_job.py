@@ -106,6 +106,12 @@ class CurrentJob(StepMethods):
         return self._claimed.attempt
 
     @property
+    def step_attempt(self) -> int:
+        """The attempt number of the running step, if `using` has given it attempts of its own, and otherwise `attempt`."""
+        steps = getattr(self._attempt, "step_run", None)
+        return (None if steps is None else steps.step_attempt()) or self.attempt
+
+    @property
     def max_attempts(self) -> int:
         """The number of the last attempt. It rises when this attempt saves a new step, because earlier ones no longer count."""
         now = self._attempt.job if isinstance(self._attempt, HasSteps) else self._claimed

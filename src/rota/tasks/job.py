@@ -67,6 +67,7 @@ class JobClient(Protocol):
     def stack(self, id: str, timeout: float) -> str: ...
     def waiting(self, id: str) -> Waiting | None: ...
     def waiter(self, id: str) -> Waiter: ...
+    def check_may_block(self, job: JobRow) -> None: ...
     def link_store(self) -> WorkflowStore: ...
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool: ...
@@ -228,7 +229,8 @@ class Job(Generic[R_co]):
     def wait(self, timeout: float | timedelta | str | None = None) -> Self:
         """Block until the job has succeeded, failed or been cancelled. Raises `WaitTimeout` after `timeout` seconds.
 
-        Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain.
+        Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain, and
+        `ConfigError` if the call blocks the only event loop on which the job could run.
         """
         intervals = self._poll_intervals(timeout)
         if not self._reload(committed=True).row.state.final:  # a wait for the caller's own commit would never end
@@ -236,6 +238,7 @@ class Job(Generic[R_co]):
                 for interval, must_poll in intervals:
                     if (waiter.sleep(interval) or must_poll) and self.refresh().row.state.final:
                         break
+                    self._client.check_may_block(self.row)
         return self
 
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:

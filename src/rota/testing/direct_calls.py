@@ -18,6 +18,7 @@ from rota.model import Claimed
 from rota.model.control import Continue
 from rota.model.jobs import Progress
 from rota.rules.messages import check_any_names
+from rota.rules.retry import DEFAULT
 from rota.rules.steps.attempts import is_for_job, next_delay
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
@@ -84,16 +85,6 @@ class FakeJob:
     """The positional and the keyword arguments of `continue_as_new`, if the task called it."""
 
 
-@contextmanager
-def _retrying(number: int, options: StepOptions | None) -> Iterator[None]:
-    """Swallow the error of a step's attempt if another follows."""
-    try:
-        yield
-    except Exception as error:
-        if options is None or is_for_job(error) or next_delay(error, number, options.max_attempts, options.policy, 0.5) is None:
-            raise
-
-
 class _Attempt:
     """Stands in for an attempt and for its step runner."""
 
@@ -108,6 +99,8 @@ class _Attempt:
         self._signals = signals
         self._received: set[str] = set()
         self._messages = {name: iter(values) for name, values in messages.items()}
+        self.step_run = self
+        self._step_attempt: int | None = None
 
     @property
     def stop(self) -> str | None:
@@ -135,6 +128,23 @@ class _Attempt:
     def steps(self) -> _Attempt:
         return self
 
+    def step_attempt(self) -> int | None:
+        return self._step_attempt
+
+    @contextmanager
+    def _retrying(self, number: int, options: StepOptions | None) -> Iterator[None]:
+        """Swallow the error of a step's attempt if another follows."""
+        outer, self._step_attempt = self._step_attempt, None if options is None else number
+        try:
+            yield
+        except Exception as error:
+            if options is None or is_for_job(error):
+                raise
+            if next_delay(error, number, *options.attempts(self.job.max_attempts, DEFAULT), 0.5) is None:
+                raise
+        finally:
+            self._step_attempt = outer
+
     def step(
         self,
         name: str,
@@ -145,7 +155,7 @@ class _Attempt:
         options: StepOptions | None = None,
     ) -> Any:
         for number in count(1):
-            with _retrying(number, options):
+            with self._retrying(number, options):
                 self._record.steps[name] = function(*args, **kwargs)
                 break
         return self._record.steps[name]
@@ -160,7 +170,7 @@ class _Attempt:
         options: StepOptions | None = None,
     ) -> Any:
         for number in count(1):
-            with _retrying(number, options):
+            with self._retrying(number, options):
                 self._record.steps[name] = await function(*args, **kwargs)
                 break
         return self._record.steps[name]

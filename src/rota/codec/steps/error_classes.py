@@ -9,10 +9,29 @@ from contextlib import suppress
 from functools import reduce
 from importlib.util import find_spec
 from itertools import accumulate
-from typing import Any
+from typing import Any, NamedTuple
 
 STAND_IN = "_rota_stand_in"
 """Marks a class that a replay has derived. It has the name of the original."""
+
+
+class Watched(NamedTuple):
+    """The name of a saved error's class that was not found by its path, and the classes that had that name then."""
+
+    module: str
+    name: str
+    known: tuple[type, ...]
+
+    @classmethod
+    def now(cls, module: str, name: str) -> Watched:
+        return cls(module, name, cls(module, name, ())._classes())
+
+    def _classes(self) -> tuple[type, ...]:
+        at = at_path(self.module, self.name)
+        return (*_with_name(self.module, self.name, BaseException).values(), *([] if at is None else [at]))
+
+    def has_appeared(self) -> bool:
+        return any(kind not in self.known for kind in self._classes())
 
 
 def path_of(kind: type) -> tuple[str, str]:
@@ -34,6 +53,12 @@ def at_path(module: str, name: str) -> Any:
 
 def namesakes(module: str, name: str, base: type, function: Callable[..., Any] | None = None) -> list[Any]:
     """Return the classes with this name, for one without a path. Of several, prefer those that the running code holds."""
+    found = _with_name(module, name, base)
+    held = {id(value): value for value in _variables(function) if id(value) in found} if len(found) > 1 else {}
+    return list((held or found).values())
+
+
+def _with_name(module: str, name: str, base: type) -> dict[int, type]:
     found: dict[int, type] = {}
     left = [base]
     while left:
@@ -42,8 +67,7 @@ def namesakes(module: str, name: str, base: type, function: Callable[..., Any] |
             if (kind.__module__, kind.__qualname__) == (module, name) and STAND_IN not in vars(kind):
                 found[id(kind)] = kind
         left += type.__subclasses__(kind)
-    held = {id(value): value for value in _variables(function) if id(value) in found} if len(found) > 1 else {}
-    return list((held or found).values())
+    return found
 
 
 def is_defined_in(function: Callable[..., Any] | None, module: str, name: str) -> bool:

@@ -23,7 +23,7 @@ from msgspec import Struct
 from rota.codec.dates import Real
 from rota.codec.failures import MAX_MESSAGE_LENGTH, message_of
 from rota.codec.steps import http_errors
-from rota.codec.steps.error_classes import STAND_IN, at_path, can_be_imported, is_defined_in, namesakes, path_of
+from rota.codec.steps.error_classes import STAND_IN, Watched, at_path, can_be_imported, is_defined_in, namesakes, path_of
 from rota.codec.steps.unsaved import Part, unsaved
 from rota.codec.text import clean
 from rota.errors import StepFailed
@@ -106,14 +106,17 @@ def save_error(error: BaseException) -> SavedError:
     return _Saver(secrets).error(error, 0) if secrets.replacements else saved
 
 
-def restore_error(saved: SavedError, step: str = "", function: Callable[..., Any] | None = None) -> Exception:
+def restore_error(
+    saved: SavedError, step: str = "", function: Callable[..., Any] | None = None, watched: list[Watched] | None = None
+) -> Exception:
     """Return an exception that matches the same `except` clauses as the saved one, or raise `Halt`.
 
     `function` is the task function. Without it, a class that it defines is found only from the function's own call stack.
+    `watched` gets the classes for which the exception cannot vouch, because they may be created later.
     """
     if not saved.classes[0][0]:  # a cancellation, which has no class
         return StepFailed(saved.summary)
-    error: Exception = _Restorer(function).error(saved, Part(step))
+    error: Exception = _Restorer(function, [] if watched is None else watched).error(saved, Part(step))
     return error
 
 
@@ -294,8 +297,9 @@ def _text(function: Callable[[object], str], error: BaseException) -> str | None
 
 
 class _Restorer:
-    def __init__(self, function: Callable[..., Any] | None) -> None:
+    def __init__(self, function: Callable[..., Any] | None, watched: list[Watched]) -> None:
         self._function = function
+        self._watched = watched
 
     def error(self, saved: SavedError, part: Part) -> Any:
         name = saved.classes[0][1].rpartition(".")[2]
@@ -346,6 +350,8 @@ class _Restorer:
         had_path = saved.text is not None and position not in saved.pathless
         if not found and (had_path if sys.modules.get(module) else _has_moved(saved, position)):
             part.halt(f"{problem} was renamed, moved or removed, and no alias has the old name", by_deploy=True)
+        if "<locals>" not in name:  # every run of a function defines its own
+            self._watched.append(Watched.now(module, name))
         return found  # if several, each run of the task has defined one, and can name only its own
 
     def _guards(self, saved: SavedError, part: Part, bases: list[type], *, is_loaded: bool) -> dict[str, Any]:

@@ -67,7 +67,7 @@ def show(page: Page, id: str) -> Response:
     return page.render(
         "job.html",
         job=job,
-        retrying=is_retrying(job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
+        retrying=is_retrying(page.store, job, attempts[-1].failure.type if attempts and attempts[-1].failure else None),
         awaits_signal=explained.wait is not None and bool(explained.wait.names),
         context=context,
         lasting_key=key_of(page.store, job),

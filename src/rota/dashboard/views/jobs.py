@@ -59,7 +59,7 @@ def index(page: Page) -> Response:
         filters=filters,
         labels=forms.FILTERS,
         found=found,
-        retrying={job.id for job in found.jobs if is_retrying(job, types.get(job.id))},
+        retrying={job.id for job in found.jobs if is_retrying(page.store, job, types.get(job.id))},
         awaiting=awaiting,
         more_awaiting=waits.cut_off,
         # The summary knows only the queue, the task and the signal.

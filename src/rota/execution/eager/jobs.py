@@ -97,6 +97,8 @@ class EagerJobClient:
     def waiter(self, id: str) -> Waiter:
         return Waiter()
 
+    def check_may_block(self, job: JobRow) -> None: ...
+
     def link_store(self) -> EagerWorkflows:
         return self._app.eager_workflows
 

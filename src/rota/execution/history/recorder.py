@@ -187,6 +187,7 @@ class HistoryRecorder:
                     if kind is not Succeeded or job.context:
                         second.note(job, end)
                         kind = _Expired if isinstance(outcome, Cancelled) and outcome.reason == EXPIRED else kind
+                        kind = Again if isinstance(outcome, Snoozed) and outcome.has_failed else kind
                         outcome = None  # the items of a batch may share one, and each has to be noted
                     if kind is _Expired or started is None:
                         second.untimed[job.queue, job.task, kind] += 1

@@ -11,6 +11,7 @@ checked.
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Iterator
+from weakref import WeakKeyDictionary, WeakSet
 
 from rota._utils.clock import Micros, monotonic
 from rota.model import Adopted, ClaimRequest, Edit, Filter, JobRow, State, WorkerRow
@@ -29,6 +30,8 @@ _HELD = (State.HELD,)
 _HELD_PAGE = 200
 _MAX_ROUNDS = 500
 """Most admission rounds in one call of `requeue_held`."""
+
+_scanned: WeakKeyDictionary[LimitRegistry, WeakSet[Store]] = WeakKeyDictionary()
 
 
 class PermitBackfill:
@@ -126,6 +129,14 @@ class StaleHolds:
             if any(row.held for row in self._store.rooms()):
                 self._requeue_page()
             self._scan_needed = False
+
+    def run(self) -> None:
+        """Scan all held jobs now, unless this process has done that with these limits. It is for a run without a worker."""
+        if self._store not in (scanned := _scanned.setdefault(self._limits, WeakSet())):
+            scanned.add(self._store)
+            self.step()
+            while self._cursor is not None:
+                self.step()
 
     def _requeue_page(self) -> None:
         jobs = self._store.find(Filter(_HELD), _HELD_PAGE, self._cursor)

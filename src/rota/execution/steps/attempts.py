@@ -11,22 +11,37 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
+from typing import NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, Micros
 from rota._utils.durations import format_seconds
-from rota.codec.steps.errors import restore_error
+from rota.codec import failure_of
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
+from rota.model import Failure
 from rota.model.control import Halt, Suspend
+from rota.rules.retry import RetryPolicy
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import refusal
 from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
+
+
+class _Options(NamedTuple):
+    max_attempts: int
+    policy: RetryPolicy
+    timeout: Micros | None
+
+
+def _with_task_defaults(options: StepOptions, run: Run) -> _Options:
+    task = run.attempt.task
+    return _Options(*options.attempts(1 if task.at_most_once else run.job.max_attempts, task.policy), options.timeout)
 
 
 class StepAttempts:
@@ -43,7 +58,7 @@ class StepAttempts:
         self._run = run
         self._journal = journal
         self._call = call
-        self._options = options
+        self._options = None if options is None else _with_task_defaults(options, run)
         self._park = park
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
@@ -54,21 +69,22 @@ class StepAttempts:
 
     async def wait(self) -> bool:
         """Return when the next attempt is due, and whether one has failed before it."""
-        if self._options is None or (last := self._last()) is None:
+        if self._options is None:
             return False
-        while (last.until or 0) > self._run.now() and not self._run.client.app.eager:
-            await self._park(self._call, self._suspension(last))
-        return True
+        run, call, last = self._run, self._call, self._last()
+        while last is not None and (last.until or 0) > run.now() and not run.client.app.eager:
+            if last.failure is not None:
+                run.retrying.setdefault(call.step, (last.failure, False))
+            await self._park(call, self._suspension(last))
+        run.retrying.pop(call.step, None)
+        call.attempt = 1 if last is None else last.number + 1
+        return last is not None
 
     def raise_if_over(self) -> None:
         """If an earlier run has made the last attempt, raise its error."""
         if self._options is not None and (last := self._last()) is not None and last.error is not None:
             self._call.failed_attempts = last.number
-            try:
-                error = restore_error(last.error, self._call.step, self._run.attempt.task.function)
-            except Halt as halt:
-                self._run.fail(halt.error or RuntimeError(halt))
-            raise error
+            raise self._run.restored(last.error, self._call.step)
 
     async def failed(self, error: Exception, transactions: Callable[[], Awaitable[tuple[bool, bool]]]) -> bool:
         """Record an attempt's error. Return whether another follows in this run, or raise `Suspend` if in a later one.
@@ -149,7 +165,7 @@ class StepAttempts:
         failed = failed_attempts(self._journal.saved, self._call.step)
         return next((each for each in reversed(failed) if each.tries == self._call.tries), None)
 
-    def _record(self, error: Exception, options: StepOptions) -> FailedAttempt:
+    def _record(self, error: Exception, options: _Options) -> FailedAttempt:
         """Decide what follows a failed attempt, and queue that."""
         job, step, last = self._run.job, self._call.step, self._last()
         number, saved, delay = last.number + 1 if last else 1, failed_try(error), None
@@ -158,7 +174,12 @@ class StepAttempts:
         except Exception:
             log.exception("the retry policy of the step %r of job %s failed, so the step is not retried", step, job.id)
         until = None if delay is None else self._run.now() + delay
-        failed = FailedAttempt(number, options.max_attempts, saved.summary, until, None if until else saved, self._call.tries)
+        failure = Failure(failure_of(error).type, saved.message) if until else None
+        failed = FailedAttempt(
+            number, options.max_attempts, saved.summary, until, None if until else saved, self._call.tries, failure
+        )
+        if failure is not None:
+            self._run.retrying[step] = replace(failure, trace=failure_of(error).trace), True
         name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
         self._journal.add_due(name, msgspec.json.encode(failed).decode())
         if delay is not None:

@@ -21,11 +21,10 @@ from weakref import WeakSet
 from msgspec.structs import asdict, replace
 
 from rota._utils.loops import running_loop
-from rota.codec.steps.errors import encode_error, restore_error, save_error
+from rota.codec.steps.errors import encode_error, save_error
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Call, Run
-from rota.model.control import Halt
 from rota.model.step_advice import mismatch, retry_from
 from rota.rules.steps.names import ERROR, wait_mark, wait_name
 from rota.rules.steps.replay import FailedTry, Mark, StoredError
@@ -129,10 +128,7 @@ class Errors:
         if stored.error.classes == CANCELLED:
             problem = "was cancelled in an earlier run and the task went on, but this run does not cancel it"
             self._run.abandon(mismatch(f"the step {call.step!r} {problem}", retry_from(call.step)))
-        try:
-            error = restore_error(stored.error, call.step, self._run.attempt.task.function)
-        except Halt as halt:
-            self._run.fail(halt.error or RuntimeError(halt))
+        error = self._run.restored(stored.error, call.step)
         self.replayed(call, error, stored)
         raise error
 

@@ -10,7 +10,7 @@ from typing import cast
 from rota.errors import RotaError
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
-from rota.rules.messages import MAX_COUNTED, MESSAGE, envelope_name, unread_warning
+from rota.rules.messages import MAX_COUNTED, MESSAGE, envelope_name, inbox_name, unread_warning
 from rota.rules.steps.names import split_name
 from rota.stores.base import ExtendedStore
 from rota.tasks.steps.saved import read_signal
@@ -40,13 +40,21 @@ def warn_of_taken(run: Run, journal: Journal, waits: Iterable[str]) -> None:
                     )
 
 
-def log_unread(run: Run) -> None:
-    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key."""
+def warn_of_unread(run: Run, journal: Journal, unreceived: str | None) -> None:
+    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key.
+
+    `unreceived` is a name that the task got from `wait_any`. It may have acted on that message, and so would the next job.
+    """
     store, job = cast(ExtendedStore, run.client.link_store()), run.job
     with suppress(RotaError):  # an outage must not repeat a task that has returned
         unread = store.unread_messages(job.id, MAX_COUNTED)
         names = {envelope_name(link.name) for link in unread}
         keyed = {(name, each.n) for name in names for each in store.links(job.id, MAX_COUNTED, name)}
+        if unreceived is not None and any(name == envelope_name(inbox_name(unreceived)) for name, _ in keyed):
+            journal.warn(
+                f"wait_any returned {unreceived!r}, but the task returned without receiving that message, so the key's next "
+                f"job finds it again: call receive_next({unreceived!r}, …) if this job has handled it"
+            )
         if inboxes := [link.name for link in unread if (envelope_name(link.name), link.n) not in keyed]:
             advice = "To let the next job read such messages, post them with task.using(key=…).post(…)"
             log.warning("job %s (%s): %s. %s", job.id, job.task, unread_warning(inboxes), advice)

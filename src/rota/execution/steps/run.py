@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
@@ -13,13 +14,16 @@ from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar, cast
 
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
 from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, is_thread, sleep
+from rota._utils.write_guard import refusal
 from rota.codec import Signature
 from rota.codec.steps.arguments import StepArguments
+from rota.codec.steps.error_classes import Watched
+from rota.codec.steps.errors import SavedError, restore_error
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
-from rota.model import AFTER, Link
+from rota.model import AFTER, Failure, Link
 from rota.model.control import Abandon, Halt, Suspend
 from rota.model.workflows import Appended
 from rota.rules.steps.replay import TOP, ended
@@ -122,6 +126,8 @@ class Call:
     """Those for a step's function, with their digest from before that could change them."""
     has_attempts: bool = False
     """Whether the step has retries or a timeout of its own."""
+    attempt: int | None = None
+    """For such a step, the number of its running attempt."""
     failed_attempts: int = 0
     """For such a step, how many attempts it has had, once the last has failed."""
     inner_tries: dict[str, int] = field(default_factory=dict)
@@ -154,6 +160,10 @@ class Rehearsed(NamedTuple):
     """Collects those that a real run would record."""
 
 
+_replayed_for: deque[tuple[str, str, str]] = deque(maxlen=1_000)
+"""The jobs that this process has replayed for a new class, each with its module and name. A second time would not help."""
+
+
 def end_of_rehearsal() -> Suspend:
     return Suspend(0, "is only rehearsed")
 
@@ -175,6 +185,10 @@ class Run:
         """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
         self.suspension: Suspend | None = None
+        self.retrying: dict[str, tuple[Failure, bool]] = {}
+        """The error of each step that waits for its next attempt, and whether this run has caused it."""
+        self.watched: list[Watched] = []
+        """The classes of replayed errors that an `except` clause may yet create."""
         self.codecs: dict[object, Signature] = {}
         """By step function. Reading its annotation costs more than replaying the step."""
         self._began = monotonic()
@@ -301,6 +315,46 @@ class Run:
             rows = cast(Store, self.reader()).get([self.job.id])
         if any(row.claim > self.job.claim for row in rows):
             self.lose()
+
+    def notice_new_classes(self) -> None:
+        """Make the run end for a replay, if the class of an error that it has replayed exists only now.
+
+        Such a class is created by the `except` clause that names it, which the stand-in for it has then passed.
+        """
+        if (new := next((each for each in self.watched if each.has_appeared()), None)) is None:
+            return
+        self.watched, key = [], (self.job.id, new.module, new.name)
+        error: Any = Suspend(0, f"is replayed, now that the class {new.name} of a saved error exists", rolls_back=True)
+        if key in _replayed_for:
+            error = Abandon(
+                f"a saved error cannot be replayed, because each run of the task creates its class {new.module}.{new.name} "
+                "anew: create the client or class once, outside the task, or catch the error inside the step's function"
+            )
+        _replayed_for.append(key)
+        self.stopped = Halt(str(error), error)
+
+    def check_classes(self) -> None:
+        """Call it before the run does anything new."""
+        if self.watched:
+            self.notice_new_classes()
+            if self.stopped is not None:
+                raise self.stopped
+
+    def restored(self, saved: SavedError, step: str) -> Exception:
+        """Return an exception for a saved error, or fail the job."""
+        watched: list[Watched] = []
+        try:
+            error = restore_error(saved, step, self.attempt.task.function, watched)
+        except Halt as halt:
+            self.fail(halt.error or RuntimeError(halt))
+        if watched:
+            self.watched += [each for each in watched if each not in self.watched]
+            refusal.set(refusal.get() or self._check_write)
+        return error
+
+    def _check_write(self, _action: str) -> None:
+        if not self.has_ended:
+            self.check_classes()
 
     def check_not_rehearsed(self) -> None:
         if self.rehearsed is not None:

@@ -6,9 +6,10 @@ import inspect
 import sys
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from datetime import datetime
 from functools import partial
+from operator import itemgetter
 from typing import Any, NoReturn, TypeVar
 
 from msgspec.structs import replace
@@ -27,7 +28,7 @@ from rota.execution.steps.continuation import Continuations
 from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.leftovers import log_unread, warn_of_open_steps, warn_of_taken
+from rota.execution.steps.leftovers import warn_of_open_steps, warn_of_taken, warn_of_unread
 from rota.execution.steps.legacy_resources import Enclosing, StepResources
 from rota.execution.steps.losers import Losers
 from rota.execution.steps.rehearsal import Rehearsal
@@ -37,7 +38,7 @@ from rota.execution.steps.streams import Streams
 from rota.execution.steps.transaction import StepTransaction, check_outside_transaction
 from rota.execution.steps.values import NewStep, decode_value, result_codec
 from rota.execution.steps.waits import InheritedTimeout, Ready, SignalTimeout, Waits
-from rota.model import AFTER, Link, State
+from rota.model import AFTER, Link, Outcome, Snoozed, State
 from rota.model.control import Halt, Suspend
 from rota.model.workflows import Continuation
 from rota.rules.messages import any_label, check_any_names, check_message_name, inbox_name, message_step
@@ -134,6 +135,7 @@ class Steps:
         options: StepOptions | None = None,
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
+        is_async = options is None or inspect.iscoroutinefunction(function)
         with self._using(name, blocking=False) as call, self._cancellable(call):
             call.arguments = StepArguments(function, args, kwargs)
             if (saved := await self._begin_step(call, scope)) is not None:
@@ -148,7 +150,8 @@ class Steps:
                             with self._replay.running(call), scope.watching():
                                 async with transaction.scope:
                                     async with attempts.atimed():
-                                        value = function(*args, **kwargs)
+                                        with nullcontext() if is_async else attempts.timed():
+                                            value = function(*args, **kwargs)
                                         if inspect.isawaitable(value):
                                             value = await value
                                     self._returned(call, transaction, codec, value)
@@ -302,6 +305,7 @@ class Steps:
 
     def check_nothing_skipped(self) -> None:
         """Call it before the task completes its job in a transaction."""
+        self._run.check_classes()
         if self._run.attempt.task.strict_steps:
             self._journal.load()
         if not self._replay.is_concurrent:
@@ -320,6 +324,7 @@ class Steps:
 
     def before_completion(self) -> None:
         """Make the checks of a task that has returned, while its transaction can still roll back. It blocks."""
+        self._run.check_classes()
         self._run.has_ended, call = True, Call("", None, blocking=True)
         run_to_end(self._branches.end(call, has_failed=False))
         if self._run.attempt.task.strict_steps:
@@ -343,6 +348,8 @@ class Steps:
         run, call = self._run, Call("", None, blocking)
         streams: tuple[tuple[tuple[str, int], ...], str | None] = (), None
         run.has_ended = True
+        if not run.attempt.finishing:
+            run.notice_new_classes()
         try:
             if not run.attempt.finishing:
                 await self._branches.end(call, has_failed=error is not None)
@@ -375,6 +382,16 @@ class Steps:
                 run.attempt.build_on(run.read_set.links(), in_doubt=False)
         return self._continuations.prepare(*streams)
 
+    def with_step_failure(self, outcome: Outcome) -> Outcome:
+        """Let the store know if the job is suspended while a step waits for its next attempt."""
+        if not (isinstance(outcome, Snoozed) and (failures := list(self._run.retrying.values()))):
+            return outcome
+        failure, is_new = max(reversed(failures), key=itemgetter(1))
+        return replace(outcome, failure=failure, has_failed=is_new)
+
+    def step_attempt(self) -> int | None:
+        return None if (call := running_step.get()) is None else call.attempt
+
     def close(self) -> None:
         """Count the steps that the task's transactions committed, and free the task's variables."""
         self.errors.close()
@@ -400,7 +417,7 @@ class Steps:
         if not call.blocking and self._journal.is_loaded:
             await sleep(0)  # a branch that was only just created comes to its step, which is refused with a warning
         if self._continuations.args is None and (self._has_waited or run.job.key is not None):
-            await run.io(call, partial(log_unread, run))
+            await run.io(call, partial(warn_of_unread, run, self._journal, self._waits.unreceived))
             if waits := self._continuations.unreturned():
                 await run.io(call, partial(warn_of_taken, run, self._journal, waits))
 
@@ -456,6 +473,7 @@ class Steps:
 
     async def _begin_new_step(self, call: Call, scope: StepScope, *, locked: bool) -> None:
         """Return when the function of a step that has no saved outcome may be called."""
+        self._run.check_classes()
         self._check_may_begin(call)
         await self._replay.before_new(call)
         if self.rehearsal is not None:
@@ -576,6 +594,7 @@ class Steps:
                 await saved_turn(call)
                 self._raise_again(call, error)
             if stored not in self._journal.saved:
+                run.check_classes()
                 await replay.before_new(call)
                 if call.outer is None:
                     self._replay_if_asked()

@@ -61,6 +61,8 @@ class Waits:
         self._spins: Counter[str] = Counter()
         self._chosen: tuple[str, str] | None = None
         """The name that `wait_any` has last returned, and the stored name of that wait."""
+        self.unreceived: str | None = None
+        """That name, until the task calls `receive_next` for it."""
 
     def sleep(self, call: Call, until: Duration | datetime) -> None:
         now, until = self._run.now(), time_or_duration(until, "until")
@@ -78,6 +80,8 @@ class Waits:
         """Return the value of the signal, or of the next message with the name `message`, or raise `SignalTimeout`."""
         run, name, stored = self._run, call.step, wait_name(call.step, call.tries)
         noun = "signal" if message is None else "message"
+        if message == self.unreceived:
+            self.unreceived = None
         what = f"the {noun} {name!r}"
         decode, deadline, store = self._decoder(what, kind), self.deadline(timeout), run.signal_store()
         if run.client.app.eager and deadline == NEVER and not (message is not None and self._first_message(store, message)):
@@ -160,7 +164,8 @@ class Waits:
             self._raise_timeout(call, deadline, f"no signal or message {what} came in time")
         call.over_at, call.arrival = None, None if first is None else first.arrival
         self._chosen = msgspec.json.decode(decision.result, type=str), stored
-        return self._chosen[0]
+        self.unreceived = self._chosen[0]
+        return self.unreceived
 
     def deadline(self, timeout: Timeout) -> Micros:
         if isinstance(timeout := time_or_duration(timeout, "timeout"), datetime):

@@ -8,7 +8,9 @@ import msgspec
 from msgspec import Struct
 
 from rota._utils.clock import Micros
+from rota.model import Failure
 from rota.model.control import JobControl, Retry
+from rota.rules.outcomes import requested_wait
 from rota.rules.retry import BadWait, RetryPolicy
 from rota.rules.steps.names import ATTEMPT, REJECTED, stored_name
 from rota.rules.steps.replay import FailedTry
@@ -27,6 +29,8 @@ class FailedAttempt(Struct, frozen=True, omit_defaults=True):
     """The error of the last attempt, which the task gets."""
     tries: int = 0
     """How many errors the task had got from the step before. A task that calls the step again starts another count."""
+    failure: Failure | None = None
+    """The error of an attempt that another follows, as the job reports it."""
 
 
 read_attempt = msgspec.json.Decoder(FailedAttempt).decode
@@ -59,9 +63,7 @@ def next_delay(error: BaseException, attempt: int, max_attempts: int, policy: Re
     """
     if attempt >= max_attempts:
         return None
-    if isinstance(error, Retry):
-        return error.wait
     try:
-        return policy.wait(attempt, error, draw)
+        return requested_wait(error, attempt, policy, draw) if isinstance(error, Retry) else policy.wait(attempt, error, draw)
     except BadWait as bad:
         return bad.fallback

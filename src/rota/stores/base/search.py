@@ -55,7 +55,7 @@ class SearchOperations(Protocol):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job must have used an attempt."""
+        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job has a reason or a used attempt."""
         ...
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
@@ -68,6 +68,8 @@ class SearchOperations(Protocol):
 
     def retrying(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` waiting jobs whose last attempt failed and that have not been retried by hand since.
+
+        A job that was snoozed with a `failure` counts too.
 
         Reads no finished job. A store without an index for them may examine only the `limit` scheduled jobs that are due first,
         and as many that are due already.

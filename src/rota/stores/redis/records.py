@@ -271,8 +271,9 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
         case Again(failure, wait, _, cause):
             return (*head, "again", end.took, True, wait, int(cause is not None), 0, *_failure_fields(failure, cause))
-        case Snoozed(wait, parked, _, listens, continuation):
-            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *[None] * 6, listens, continuation)
+        case Snoozed(wait, parked, _, listens, continuation, step_failure):
+            error = [None] * 5 if step_failure is None else _failure_fields(step_failure, None)[:5]
+            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *error, None, listens, continuation)
         case Released(reason, wait, looks, keeps_position, withdraws_start):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)

@@ -208,9 +208,10 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case Again(failure, wait, _, cause):
                 end = End(claim, took, outcome="again", wait=wait, excused=int(cause is not None), looks=0, cause=cause)
                 requeue[id] = _with_failure(end, failure)
-            case Snoozed(wait, parked, _, listens, continuation):
+            case Snoozed(wait, parked, _, listens, continuation, step_failure):
                 continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0)
+                end = end if step_failure is None else _with_failure(end, step_failure)
                 requeue[id] = replace(end, parked=parked, listens=listens)
             case Released(reason, delay, looks, keeps_position, withdraws_start):
                 text = _storable(reason)

@@ -63,6 +63,10 @@ class Runtime:
             environment.users += 1
             return environment
 
+    def is_blocked(self, loop: object) -> bool:
+        """Return whether a worker has found this loop blocked, and runs no jobs on it."""
+        return any(each.blocked and each.events.loop is loop for each in list(self._environments))
+
     def release(self, environment: Environment) -> None:
         """Close the environment if this was its last user."""
         self._fork.check()

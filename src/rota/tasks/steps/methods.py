@@ -41,9 +41,15 @@ class Gatherable(Protocol[R_co]):
 class StepOptions(NamedTuple):
     """The checked arguments of `CurrentJob.using`."""
 
-    max_attempts: int
-    policy: RetryPolicy
+    max_attempts: int | None
+    policy: RetryPolicy | None
     timeout: Micros | None
+
+    def attempts(self, max_attempts: int, policy: RetryPolicy) -> tuple[int, RetryPolicy]:
+        """Return the step's maximum and policy, given the job's. One that names neither is retried only where its job is."""
+        if self.max_attempts is None and self.policy is None:
+            return max_attempts, policy
+        return self.max_attempts or 5, self.policy or DEFAULT
 
 
 class StepRunner(Protocol):
@@ -251,6 +257,7 @@ class StepMethods(ABC):
     ) -> BoundSteps:
         """Give a step its own attempts, backoff and timeout for each attempt. Spellings and defaults are those of `Rota.task`.
 
+        With neither `max_attempts` nor `retry`, the step has those of its job, and one attempt under `at_most_once`.
         The task gets only the error of the last attempt. Uncaught, that fails the job at once. Between attempts the job waits
         as in `sleep`, without a slot. A manual retry of the failed job starts the count afresh.
 
@@ -273,9 +280,10 @@ class StepMethods(ABC):
         >>> app.close()
         """
         limit = None if timeout is None else check_timeout("timeout", timeout)
-        attempts, policy = 5 if max_attempts is None else check_attempts(max_attempts), retry_policies.policy_of(retry)
+        attempts = None if max_attempts is None else check_attempts(max_attempts)
+        policy = None if retry is DEFAULT else retry_policies.policy_of(retry)
         if max_attempts is None and type(retry) is int:
-            warn_of_step_retry(at_caller(), retry, attempts)
+            warn_of_step_retry(at_caller(), retry, 5)
         return BoundSteps(self._steps(), StepOptions(attempts, policy, limit))
 
     def sleep(self, name: str, until: float | timedelta | str | datetime, *, suspend: bool = False) -> None:

@@ -28,7 +28,7 @@ _TYPES = {
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since"), "bigint"),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
-    **dict.fromkeys(("job_id", "before", "since_id"), "uuid"),
+    **dict.fromkeys(("job_id", "before", "since_id", "successor"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers", "limited", "kept_names"), "text[]"),
     **dict.fromkeys(("entries", "ranges", "held_ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),

@@ -26,3 +26,12 @@ cross join lateral (select name, result from rota_links where job = j.id and {is
 
 -- fragment: listed_names
 select unnest(:names)
+
+-- fragment: envelope.value
+(result::json ->> 'value')
+
+-- fragment: envelope.posted
+(result::json ->> 'posted')
+
+-- fragment: envelope.lasting_key
+json_build_array((result::json ->> 'id_key'), (result::json -> 'job' ->> 'id'))::text

@@ -94,24 +94,13 @@ end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 caller_promotes = true
 
-local unread = {} -- the envelopes to deliver again
-
--- Take back a job's unread messages that were posted to its key. The one that started it stays, or it could start jobs forever.
-local function take_back(id)
-  for _, envelope in ipairs(Unread.envelopes(id)) do
-    if envelope.id ~= id then
-      unread[#unread + 1] = envelope
-      local inbox, n = envelope.inbox, envelope.n
-      call('HDEL', Links.key(id), Links.field(inbox, n), Links.field(Unread.envelopes_name(inbox), n))
-    end
-  end
-end
+local unread = {} -- what `Unread.take` has returned
 
 local function finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
   local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not (job[HALT] and outcome == 'failed')
   if Unread.is_possible(job) and (is_dropped and not job[CANCELLING] or not is_dropped and outcome == 'succeeded') then
-    take_back(id)
+    unread[#unread + 1] = Unread.take(id)
   end
   if is_dropped then
     unindex_job(id, job)
@@ -267,5 +256,5 @@ if #unread == 0 then return claim_and_reply() end
 -- stage: Only a job that leaves messages unread needs the code that adds jobs.
 
 flush()
-for _, envelope in ipairs(unread) do Messages.deliver(envelope, math.huge) end
+for _, taken in ipairs(unread) do Messages.hand_over(taken) end
 return claim_and_reply()

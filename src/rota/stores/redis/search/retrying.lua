@@ -7,10 +7,10 @@ fetch_intact(ids)
 for _, id in ipairs(ids) do
   local packed = job_cache[id]
   local job = packed and select(2, plain_header(packed)) ~= 0 and load(id)
-  if job and job[CLAIM] > job[EXCUSED] and job[STATE] ~= 'running' and not FINAL[job[STATE]] then
+  if job and (job[CLAIM] > job[EXCUSED] or job[REASON]) and job[STATE] ~= 'running' and not FINAL[job[STATE]] then
     local last = call('LRANGE', attempts_key(id), -1, -1)[1]
-    local _, _, _, ended_at, _, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)
-    if (kind or '') ~= '' then
+    local _, _, _, ended_at, outcome, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)
+    if (kind or '') ~= '' and (job[CLAIM] > job[EXCUSED] or outcome == 'snoozed') then
       reply[#reply + 1] = record(id, job[TASK], job[QUEUE], ended_at, kind, short_reason(id, job, max_bytes))
     end
   end

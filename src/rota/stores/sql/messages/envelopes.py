@@ -72,7 +72,8 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
     holder = yield from _holder(envelope)
     earlier = [each for each in _abandoned((yield "abandoned_envelopes", _ALL)) if each.key == (new.task, new.key)]
-    if any(each.moves for each in earlier):  # the holder may have had them and just ended, and would refuse them as duplicates
+    if any(each.outcome == State.SUCCEEDED for each in earlier):
+        # The holder may have had them and just ended, and would refuse them as duplicates.
         holder = None
     holder = yield from _move_steps(earlier, holder, now, may_lock)
     delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
@@ -83,7 +84,7 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
 
 
 def hand_over(database: Database, now: Micros | None) -> int:
-    """Settle the abandoned envelopes, and return how many. Those of a key to which an open transaction has posted are left."""
+    """Settle the abandoned envelopes, and return how many inboxes had some. Those of a key to which an open transaction has posted are left."""
     by_key: dict[KeyName, list[_Abandoned]] = {}
     for each in _abandoned(database.read("abandoned_envelopes", _ALL)):
         by_key.setdefault(each.key, []).append(each)
@@ -113,10 +114,10 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
     run("brief_locks", {})
     run_steps(run, _lock_steps(group[0].key))
     # The sender that had the lock may have added an envelope. Left behind, it could overtake these when they move again.
-    group = _abandoned(run("abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in group})}))
-    run_steps(run, _move_steps(group, None, now, may_lock=True))
+    heads = [each for each in _abandoned(run("abandoned_envelopes", _ALL)) if each.key == group[0].key]
+    run_steps(run, _move_steps(heads, None, now, may_lock=True))
     undelivered = []
-    for each in group:
+    for each in run_steps(run, _all_of(heads)):
         envelope = each.envelope
         if not each.moves and run("keep_envelope" if each.is_stored else "delete_message", each.address):
             undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, not each.is_stored))
@@ -132,13 +133,37 @@ def _lock_steps(key: KeyName) -> Steps[None]:
     yield "delete_kept", {"names": [name]}
 
 
-def _move_steps(group: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
-    """Deliver those of a key's envelopes that move, and return its holder. Deleting an envelope claims it."""
-    for each in group:
+def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
+    return _abandoned((yield "abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in heads})})) if heads else []
+
+
+def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
+    """Deliver those of a key's envelopes that move, and return its holder. Deleting an envelope claims it.
+
+    `heads` has the first of each inbox. Usually a new job gets all the envelopes of one, which takes a few statements.
+    """
+    if holder is None and heads and all(each.moves and each.job == heads[0].job for each in heads):
+        [inserted] = yield from insert_steps([heads[0].envelope.job], now)
+        if not inserted.existed:
+            yield from _move_all_steps(heads, inserted.id, now)
+            return inserted.id
+        holder = inserted.id
+    for each in (yield from _all_of(heads)):
         if each.moves and (yield "delete_message", each.address):
             yield "delete_message", each.address | {"name": each.envelope.inbox}
             holder = (yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)).job or holder
     return holder
+
+
+def _move_all_steps(heads: Sequence[_Abandoned], successor: str, now: Micros | None) -> Steps[None]:
+    jobs = _ALL | {"job_id": heads[0].job, "successor": successor}
+    yield "move_envelopes", jobs
+    for each in heads:
+        yield "unpack_envelopes", jobs | {"name": each.name, "wait_name": each.envelope.inbox}
+    yield "unpack_envelope_ids", jobs
+    yield "delete_moved", jobs
+    yield "wake", {"ids": [successor], "name": None, "now": now}  # this makes its links end with it
+    yield "notify_enqueued", {}
 
 
 def _holder(envelope: Envelope) -> Steps[str | None]:

@@ -62,8 +62,12 @@ where job in :ids and name like '%' || :name and stage <> 'abandoned'
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
--- The abandoned envelopes of all jobs.
+-- The first abandoned envelope of each inbox of all jobs.
 {select_abandoned}
+  and (job, name, n) in (
+      select job, name, min(n) from rota_links where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+      group by job, name
+  )
 
 -- name: abandoned_envelopes_of
 -- The abandoned envelopes of these jobs.
@@ -77,6 +81,31 @@ select cast(job as text), name || '', n + 0, result || '', arrival + 0,
 from rota_links
 where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
   and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
+
+-- name: move_envelopes
+-- Give all abandoned envelopes of a job to a new one. Their numbers and arrivals stay.
+update rota_links set job = :successor, stage = 'counted', outcome = 'succeeded'
+where job = :job_id and stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+  and (stage = 'abandoned' or (select 1 from rota_jobs where id = :job_id) is null)
+
+-- name: unpack_envelopes
+-- Store the messages of these envelopes of that new job in the inbox `:wait_name`. A job that is not kept has lost its own.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
+select job, :wait_name, n, false, false, 'counted', 'succeeded', {envelope.value}, arrival
+from rota_links
+where job = :successor and name = :name
+
+-- name: unpack_envelope_ids
+-- Store the ids of the messages in all its envelopes.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
+select job, {envelope.posted}, 1, false, false, 'counted', 'succeeded', {envelope.lasting_key}, arrival
+from rota_links
+where job = :successor and name like '%' || :name and {envelope.posted} is not null
+on conflict do nothing
+
+-- name: delete_moved
+-- Delete the links of a job that the new one now has.
+delete from rota_links where job = :job_id and (name, n) in (select name, n from rota_links where job = :successor)
 
 -- name: keep_envelope
 -- Leave a pending envelope with its job.

@@ -108,7 +108,7 @@ from (
         from rota_jobs
         where :among_live and id < :before
           and (worker is null and state in :states or worker is not null and 'running' in :states)
-          and (not :attempted or claim > excused)
+          and (not :attempted or claim > excused or reason is not null)
         order by id desc
         limit :limit
     ) as live
@@ -145,7 +145,7 @@ from (
         from rota_jobs
         where :among_live and id > :before
           and (worker is null and state in :states or worker is not null and 'running' in :states)
-          and (not :attempted or claim > excused)
+          and (not :attempted or claim > excused or reason is not null)
         order by id
         limit :limit
     ) as live
@@ -174,11 +174,13 @@ order by id
 limit :limit
 
 -- name: retrying
--- The newest waiting jobs whose last attempt failed, like `failures`.
+-- The newest waiting jobs whose last attempt failed, or that of one of their steps, like `failures`.
 select id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
        (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
 from rota_jobs as j
-where claim > excused and worker is null
+where worker is null
+  and (claim > excused
+       or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
   and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
 order by id desc
 limit :limit

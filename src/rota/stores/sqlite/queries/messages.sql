@@ -30,3 +30,12 @@ cross join rota_links as l on l.job = j.id and {is_wait}
 
 -- fragment: listed_names
 select value from json_each(:names)
+
+-- fragment: envelope.value
+json_extract(result, '$.value')
+
+-- fragment: envelope.posted
+json_extract(result, '$.posted')
+
+-- fragment: envelope.lasting_key
+json_array(json_extract(result, '$.id_key'), json_extract(result, '$.job.id'))

@@ -45,6 +45,62 @@ function Unread.envelopes(id)
   return found
 end
 
+-- Remove a job's unread messages that were posted to its key, without decoding their envelopes. The one that started the job
+-- stays, or it could start jobs forever. Returns nil if there are none. Otherwise the result has the `links` as fields and values,
+-- the `counts` for them, the `envelopes` as [arrival, text], and the `first` of those.
+function Unread.take(id)
+  local inboxes, counts = {}, Links.counts_key(id)
+  for _, field in ipairs(call('HKEYS', counts)) do
+    if field:sub(-#ENVELOPE - 5) == ENVELOPE .. '\0last' then inboxes[#inboxes + 1] = field:sub(1, -#ENVELOPE - 6) .. INBOX end
+  end
+  if #inboxes == 0 then return nil end
+  local all, stored = call('HGETALL', Links.key(id)), {}
+  for at = 1, #all, 2 do stored[all[at]] = all[at + 1] end
+  local taken, fields, arrivals, latest, ids = {links = {}, counts = {}, envelopes = {}}, {}, {}, 0, 0
+  local function take(field)
+    fields[#fields + 1], taken.links[#taken.links + 1], taken.links[#taken.links + 2] = field, field, stored[field]
+  end
+  local function count(field, value) taken.counts[#taken.counts + 1], taken.counts[#taken.counts + 2] = field, value end
+  for _, inbox in ipairs(inboxes) do
+    local name, size, lowest, highest = Unread.envelopes_name(inbox), 0, nil, nil
+    local first, last = unpack(call('HMGET', counts, inbox .. '\0first', name .. '\0last'))
+    for n = tonumber(first) or 1, tonumber(last) do
+      local number = '\0' .. n
+      local link = stored[name .. number] and cmsgpack.unpack(stored[name .. number])
+      if link and (lowest or Unread.decode(link[LINK_RESULT]).id ~= id) then
+        local envelope = {Links.arrival(link), link[LINK_RESULT]}
+        if not taken.first or envelope[1] < taken.first[1] then taken.first = envelope end
+        taken.envelopes[#taken.envelopes + 1], arrivals[link[LINK_REASON]] = envelope, true
+        size = size + #cmsgpack.unpack(stored[inbox .. number])[LINK_RESULT] + MESSAGE_SIZE
+        lowest, highest, latest = lowest or n, n, math.max(latest, envelope[1])
+        take(name .. number)
+        take(inbox .. number)
+      end
+    end
+    if lowest then
+      count(inbox .. '\0first', lowest)
+      count(inbox .. '\0last', highest)
+      count(inbox .. '\0size', size)
+      count(name .. '\0first', lowest)
+      count(name .. '\0last', highest)
+    end
+  end
+  if not taken.first then return nil end
+  for at = 1, #all, 2 do
+    if all[at]:sub(1, #POSTED) == POSTED and arrivals[cmsgpack.unpack(all[at + 1])[LINK_REASON] or ''] then
+      take(all[at])
+      ids = ids + 1
+    end
+  end
+  count('\0arrival', string.format('%.0f', latest))
+  if ids > 0 then
+    count(POSTED .. '\0count', ids)
+    call('HINCRBY', counts, POSTED .. '\0count', -ids)
+  end
+  call_batched('HDEL', Links.key(id), fields)
+  return taken
+end
+
 -- Delete the lasting key of a message's id, if the message with this job in its envelope has it.
 function Unread.release_id(id_key, id)
   local member, holder = Lasting.find('', id_key)

@@ -20,7 +20,7 @@ local function matching(filter)
     local job = load(id)
     if (not states or allowed[job[STATE]]) and (not task or job[TASK] == task) and (not queue or job[QUEUE] == queue)
       and (not key or job[KEY] == key) and (not worker or job[WORKER] == worker)
-      and (not attempted or FINAL[job[STATE]] or job[CLAIM] > job[EXCUSED]) then
+      and (not attempted or FINAL[job[STATE]] or job[CLAIM] > job[EXCUSED] or job[REASON]) then
       return job, packed
     end
   end
