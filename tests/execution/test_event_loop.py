@@ -15,7 +15,7 @@ import pytest
 import trio
 from asgiref.sync import async_to_sync, sync_to_async
 
-from rota import Rota, State
+from rota import ConfigError, Rota, State
 from rota.worker.runners import loop_watchdog
 from support import warm
 from tests.support.workers import eventually, working
@@ -176,6 +176,20 @@ def test_jobs_wait_for_a_servers_blocked_loop(
             eventually(lambda: "`await job.await_()`, or start the worker with own_loop=True" in caplog.text)
             await job.await_(60)
         assert loops == [asyncio.get_running_loop()]
+
+    asyncio.run(main())
+
+
+def test_a_wait_that_blocks_the_loop_of_its_job_raises(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.2)
+    record, _ = recording(memory)
+
+    async def main() -> None:
+        async with memory.beside():
+            job = record.enqueue()
+            with pytest.raises(ConfigError, match=r"write `await job.await_\(\)`"):
+                job.wait(30)
+            assert (await job.await_(60)).status == "succeeded"
 
     asyncio.run(main())
 

@@ -230,3 +230,29 @@ def test_a_post_that_sees_its_job_end_loses_none_of_the_unread_messages(app, mon
     assert read == [1]
     app.drain()
     assert read == [1, 2, 3]
+
+
+@pytest.mark.parametrize("receives", [False, True])
+def test_a_message_that_wait_any_has_returned_goes_to_the_next_job_with_a_warning(app, receives):
+    @app.task
+    def cart() -> None:
+        job = current_job()
+        while job.wait_any("item", "checkout") == "item":
+            job.receive_next("item")
+        if receives:
+            job.receive_next("checkout")
+        job.step("order", str)
+
+    first, *_ = [cart.using(key="ada").post(name) for name in ("item", "checkout", "checkout")]
+    app.drain()
+    assert ["call receive_next('checkout', …)" in each for each in warnings(first)] == [True] * (not receives)
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_backlog_is_handed_over_in_a_few_statements(app, monkeypatch):
+    session = app.task(name="session")(lambda: current_job().receive_next("event")).using(key="ada")
+    for number in range(20):
+        session.post("event", number, str(number))
+    monkeypatch.setattr(envelopes, "_deliver", None)  # which takes several for each message
+    app.drain()
+    assert [job.status for job in app.jobs()] == ["succeeded"] * 20

@@ -2,12 +2,14 @@
 
 import asyncio
 import threading
+import time
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from rota import Abandon, ConfigError, Retry, Rota, Snooze, current_job
+from rota.admin.failures import failure_groups
 from rota.testing import Clock, drain_through, fake_job, rehearse
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -251,6 +253,10 @@ def test_a_fake_job_retries_at_once():
         assert current_job().using(retry="1d").step("ship", down(4).call) == "shipped"
         with pytest.raises(ConnectionError, match="down 5"):
             current_job().using(retry="1d").step("again", down(5).call)
+    with fake_job(max_attempts=2):
+        assert current_job().using(timeout=9).step("count", lambda: 1 / (current_job().step_attempt - 1)) == 1
+        with pytest.raises(ConnectionError, match="down 2"):
+            current_job().using(timeout=9).step("ship", down(5).call)
 
 
 @pytest.mark.parametrize("options", [{"max_attempts": 0}, {"retry": "soon"}, {"timeout": 0}])
@@ -301,3 +307,66 @@ def test_the_last_timeout_of_a_sync_step_fails_the_job_at_once(app):
     drain_through(app, hours=1)
     assert (job.refresh().status, job.attempt) == ("failed", 1)
     assert "the step 'ship' gave up after attempt 1" in job.reason
+
+
+@pytest.mark.all_stores(memory=True)
+def test_a_failed_attempt_is_a_failure_to_all_that_watches(app):
+    numbers = []
+
+    def charge() -> None:
+        numbers.append(current_job().step_attempt)
+        if len(numbers) < 3:
+            raise ConnectionError("HTTP 503")
+
+    @app.task(name="flow", max_attempts=1)
+    def flow() -> None:
+        current_job().using(max_attempts=3, retry="1h").step("charge", charge)
+        current_job().sleep("later", "1d")
+
+    job = flow.enqueue()
+    drain_through(app, minutes=61)
+    job.retry()  # the job runs early, and finds the step's next attempt not due
+    app.drain()
+    assert (app.jobs(failing=True), job.refresh().attempt, job.reason) == ([job], 0, "HTTP 503")
+    [group] = failure_groups(app.store, retrying=True).groups
+    assert (group.task, group.error_type, group.retrying) == ("flow", "ConnectionError", 1)
+    assert "in charge" in job.attempts()[0].failure.trace
+    assert [total.activity.retried for total in app.history_totals()] == [2]
+    drain_through(app, hours=2)
+    assert (numbers, job.refresh().status, app.jobs(failing=True)) == ([1, 2, 3], "scheduled", [])
+
+
+@pytest.mark.parametrize(
+    ("options", "calls"),
+    [({"at_most_once": True}, 1), ({"max_attempts": 1}, 1), ({"retry": None}, 1), ({"max_attempts": 2, "retry": "1s"}, 2)],
+)
+def test_a_step_with_only_a_timeout_is_retried_like_its_task(app, options, calls):
+    service = down(9)
+    job = app.task(lambda: current_job().using(timeout=30).step("pay", service.call), name="flow", **options).enqueue()
+    drain_through(app, hours=1)
+    assert (job.refresh().status, service.calls) == ("failed", calls)
+
+
+def test_astep_keeps_the_timeout_of_a_sync_function(app):
+    @app.task(max_attempts=1)
+    async def flow() -> None:
+        await current_job().using(timeout=0.01).astep("ship", time.sleep, 0.1)
+
+    job = flow.enqueue()
+    app.drain()
+    assert "the step 'ship' timed out after 0.01 s" in job.refresh().reason
+
+
+@pytest.mark.parametrize("in_step", [False, True])
+@pytest.mark.parametrize(("retry", "seconds"), [("1h", (2800, 4400)), (None, (1, 60))])
+def test_a_retry_without_a_delay_takes_the_policy_or_the_default(app, retry, seconds, in_step):
+    service = Service(Retry())
+
+    def flow() -> None:
+        current_job().using(timeout=30).step("ship", service.call) if in_step else service.call()
+
+    job = app.task(flow, name="flow", retry=retry).enqueue()
+    drain_through(app, seconds=seconds[0])
+    assert service.calls == 1
+    drain_through(app, seconds=seconds[1] - seconds[0])
+    assert job.refresh().status == "succeeded"

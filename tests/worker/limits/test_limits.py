@@ -342,6 +342,16 @@ def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: R
 
 
 @pytest.mark.slow(unless="redis")
+def test_a_drain_runs_what_a_shared_rate_held_once_their_task_has_left_it(app: Rota) -> None:
+    rate, later = Limit("1/h", name="api"), Rota("memory://")
+    later._lazy_store._store = app.store
+    later.task(lambda: None, name="stays", rate=rate), later.task(lambda: None, name="leaves")
+    jobs = app.task(lambda: None, name="leaves", rate=rate).enqueue_many([()] * 3)
+    assert (len(app.drain()), len(later.drain())) == (1, 2)
+    assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
+
+
+@pytest.mark.slow(unless="redis")
 def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: str) -> None:
     @app.task(name="narrow", concurrency=1)
     def narrow() -> None: ...

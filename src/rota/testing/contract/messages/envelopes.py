@@ -106,6 +106,19 @@ class Envelopes:
         links = sorted(store.unread_messages(successor.id, 9), key=lambda link: link.arrival or 0)
         assert [link.result for link in links] == ["2", "3", "4", "5"]
 
+    def test_a_backlog_keeps_its_order_its_ids_and_its_size_through_many_jobs(self, store: Store) -> None:
+        store = having(store, "post_to_key")
+        job, full = started(store, worker := join(store), 2, 3, 4), 4 * (MESSAGE_SIZE + 1)
+        for value in (2, 3, 4):
+            finish(store, worker, job, Succeeded(), keep=value != 3)
+            settle(store)
+            [job] = claim(store, worker)
+            assert [send(store, value + 3, str(value + 3), max_size=full).posted for _ in "ab"] == [Posted.ADDED, Posted.DUPLICATE]
+            assert (send(store, 0, max_size=full).posted, send(store, 0, "4").posted) == (Posted.FULL, Posted.DUPLICATE)
+            store.save_step(worker, job.id, job.claim, wait(1), "{}", now=NOW)
+            assert take(store, worker, job, 1) == str(value)
+        assert unread(store, job.id) == ["5", "6", "7"]
+
     def test_a_later_message_does_not_overtake_those_that_are_handed_over(self, store: Store) -> None:
         store = having(store, "post_to_key")
         job = started(store, worker := join(store), 2, 3)
