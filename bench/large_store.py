@@ -24,6 +24,7 @@ TASKS = (("shop.send_receipt", "mail"), ("shop.send_digest", "mail"), ("shop.cha
 ERRORS = ("TimeoutError", "ConnectionError", "ValueError", "OSError")
 FINISHED_SHARES = {State.SUCCEEDED: 0.97, State.FAILED: 0.025, State.CANCELLED: 0.005}
 WAITING_SHARES = {State.QUEUED: 0.8, State.SCHEDULED: 0.2}
+CONTEXT = '{"rota.metadata":{"customer":"large"}}'
 HOUR = 3_600_000_000
 
 
@@ -71,7 +72,7 @@ def _templates(store: Store, finished: int, waiting: int) -> list[Template]:
             for (task, queue), error in zip(TASKS, ERRORS, strict=True) if jobs else ():
                 id = _id(now, len(templates), 0)
                 args = '{"order":4711,"email":"customer@example.org","token":"not-to-be-shown"}'
-                job = NewJob(id, task, queue, args, delay=2 * HOUR if state is State.SCHEDULED else 0)
+                job = NewJob(id, task, queue, args, delay=2 * HOUR if state is State.SCHEDULED else 0, context=CONTEXT)
                 store.insert([job], now)
                 if state is State.CANCELLED:
                     store.change(Transition.CANCEL, [id], now)

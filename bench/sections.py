@@ -76,6 +76,15 @@ READ_PAGES = (
 """The dashboard pages that are timed."""
 READS = ("check", "stats", "scrape", *READ_PAGES)
 
+LARGE_SIZES = (100_000, 1_000_000)
+LARGE_READS = {
+    "search": "Search for `customer=tiny`",
+    "text": "Search for `tiny`",
+    "tenant": "A tenant's list over HTTP",
+    "failures": "The Failures page",
+    "check": "`check --jobs`",
+}
+
 SECTIONS = (
     Section(
         "Beside the fastest libraries",
@@ -369,6 +378,19 @@ SECTIONS = (
         "signals",
         rota_only=(Figure("Jobs per second", "signals rate", RATIO), Figure("CPU time per job", "signals cpu", RATIO)),
         unit="Multiple of the store without them",
+    ),
+    Section(
+        "A million jobs",
+        "A tenth of the store's jobs wait, and one in forty of the others has failed. The searches and the tenant find the three\n"
+        "oldest jobs. Times are medians of three calls. Memory is the most that Python allocates during a call.",
+        "million",
+        rota_only=tuple(
+            Figure(f"{label}, {jobs:,} jobs: {what}", f"{name} {jobs} {what}", unit)
+            for name, label in LARGE_READS.items()
+            for jobs in LARGE_SIZES
+            for what, unit in (("time", "{:.3f} s"), ("memory", "{:.1f} MB"))
+        ),
+        unit="Per call",
     ),
     Section(
         "Measured costs",

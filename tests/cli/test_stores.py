@@ -86,7 +86,7 @@ def test_a_hung_store_fails_the_check(kind, request, tmp_path, monkeypatch):
     def join(read, timeout):
         Thread.join(read, PATIENCE if read.name == "rota-store-near" else timeout)
 
-    monkeypatch.setattr("rota.app.named_stores._Read.join", join)  # only the hung store's timer is short
+    monkeypatch.setattr("rota.admin.several_stores._Read.join", join)  # only the hung store's timer is short
     monkeypatch.setattr(check, "STORE_TIMEOUT", 0.5)
     with ready_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy:
         proxy.silence()

@@ -105,7 +105,7 @@ def test_a_search_reports_how_far_it_looked_and_continues(memory: Rota, monkeypa
     monkeypatch.setattr(search, "MAX_LOADED", 10)
     needle = memory.send("a", word="needle")
     for _ in range(15):
-        memory.send("a", word="hay")
+        memory.send("a", password="needle")  # only Python can tell that these do not match
     client = client_of(memory)
     first = client.get("/jobs?q=needle")
     assert "No matches so far" in text(first)

@@ -102,7 +102,7 @@ def test_a_summary_has_few_names(office, clock, monkeypatch):
 @pytest.mark.all_stores
 def test_waits_are_found_behind_many_scheduled_jobs(office, clock, monkeypatch):
     monkeypatch.setattr("rota.stores.redis.messages.store._MAX_EXAMINED", 2)
-    monkeypatch.setattr("rota.stores.redis.dependencies.links.MAX_PER_SCRIPT", 2)
+    monkeypatch.setattr("rota.stores.redis.messages.store.MAX_PER_SCRIPT", 2)
     monkeypatch.setattr("rota.admin.messages.signal_waits.MAX_WAITS", 2)
     timed = office.task(name="timed")(lambda: current_job().receive("late", object, timeout="9d")).enqueue()
     office.drain()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import datetime
+from enum import IntEnum
 from typing import Literal
 
 import pytest
@@ -17,6 +19,11 @@ class Review:
     by: str
     stars: int = 3
     note: str | None = None
+
+
+class Level(IntEnum):
+    LOW = 1
+    HIGH = 2
 
 
 def controls(response, tag):
@@ -34,7 +41,11 @@ def hidden(response):
         (bool, ["true", "false"], {"value": "True"}, True),
         (Literal["ship", "hold"] | None, ['"hold"', '"ship"', "null"], {"value": '"ship"'}, "ship"),
         (str, [], {"text": 'a "b"'}, 'a "b"'),
-        (Review, [], {"value.approved": "true", "text.by": "7", "value.stars": "", "optional.note": ""}, Review(True, "7")),
+        (Review, [], {"value.approved": "true", "text.by": "7", "cell:int?.stars": "", "optional.note": ""}, Review(True, "7")),
+        (Level, ["1", "2"], {"value": "2"}, Level.HIGH),
+        (str | None, [], {"cell:None|str": "by hand"}, "by hand"),
+        (str | None, [], {"cell:None|str": ""}, None),
+        (datetime, [], {"cell:datetime": "2027-01-05 12:00"}, datetime.fromisoformat("2027-01-05T12:00")),
         (list[int], [], {"value": "[1]"}, [1]),
     ],
 )
@@ -49,6 +60,18 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
     post(client, path, hidden(form) | entered)
     memory.drain()
     assert got == [value]
+
+
+def test_an_enum_shows_its_names_and_a_wrong_date_says_how_to_write_it(memory):
+    client, ask = (
+        client_of(memory),
+        memory.task(name="ask")(lambda at: current_job().receive("answer", datetime if at else Level)),
+    )
+    level, moment = ask.enqueue(False), ask.enqueue(True)
+    memory.drain()
+    assert "LOW HIGH" in text(client.get(f"/jobs/signal?id={level.id}"))
+    refused = post(client, "/jobs/signal", {"id": moment.id, "name": "answer", "cell:datetime": "soon"})
+    assert "is not a date: write it like 2030-01-31 14:30." in text(refused)
 
 
 def test_each_name_of_wait_any_is_offered_and_the_job_has_one_label(memory):

@@ -184,11 +184,18 @@ def test_a_wait_that_blocks_the_loop_of_its_job_raises(memory: Rota, monkeypatch
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.2)
     record, _ = recording(memory)
 
+    @memory.task
+    async def echo(number: int) -> None: ...
+
     async def main() -> None:
         async with memory.beside():
             job = record.enqueue()
             with pytest.raises(ConfigError, match=r"write `await job.await_\(\)`"):
                 job.wait(30)
+            with pytest.raises(ConfigError, match=job.id):
+                memory.task(lambda: None, name="follows").using(after=job).enqueue().wait(30)
+            with pytest.raises(ConfigError, match="use amap"):
+                list(echo.map([1], timeout=30))
             assert (await job.await_(60)).status == "succeeded"
 
     asyncio.run(main())

@@ -297,3 +297,13 @@ def test_one_task_name_is_not_a_list_of_tasks():
     """As a string, `tasks="quote_all"` would also grant the task `quote`."""
     with pytest.raises(ConfigError, match="list of task names"):
         Grant("acme", tasks="quote_all")
+
+
+def test_an_owners_first_page_has_its_jobs_and_next_is_one_of_them(app, quote, monkeypatch):
+    monkeypatch.setattr("rota.admin.search.MAX_FILTERED", 2)
+    acme, bakery = owner(app, "acme"), owner(app, "bakery")
+    own = [caller.post().json()["id"] for caller in [acme] * 3 + [bakery] * 9][:3]
+    first = acme.client.get("/v1/jobs?limit=2").json()
+    assert ([job["id"] for job in first["jobs"]], first["next"]) == ([own[2], own[1]], own[1])
+    last = acme.client.get(f"/v1/jobs?limit=2&before={own[1]}").json()
+    assert ([job["id"] for job in last["jobs"]], last["next"]) == ([own[0]], None)

@@ -33,7 +33,7 @@ django.setup()
 
 app = Rota(os.environ["ROTA_URL"])
 if with_hook:
-    guide = (Path(__file__).parents[2] / "docs" / "integrations" / "django.md").read_text("utf-8")
+    guide = (Path(__file__).parents[2] / "docs" / "integrations" / "django-reference.md").read_text("utf-8")
     [hook] = re.findall(r"```python\n(from django\.db import close_old_connections\n.*?)```", guide, re.DOTALL)
     exec(hook, {"app": app, "CurrentJob": CurrentJob, "Iterator": Iterator})
 

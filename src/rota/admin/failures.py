@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import islice
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
+from rota.admin.counts import all_counts
 from rota.admin.search import Search, is_retrying
-from rota.model import JobRow, State
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
-from rota.rules.error_groups import group_id, masked
+from rota.model import Count, JobRow, State
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial
+from rota.model.states import WAITING
+from rota.rules.error_groups import group_id, is_in_group, masked, rest_id
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
 
@@ -21,6 +24,10 @@ MAX_FAILURES = 10_000
 """The most failed jobs that are read."""
 MAX_GROUPS = 200
 
+_MAX_MESSAGES = 4
+"""The messages of one task and type that keep a group of their own, if others are folded."""
+_MIN_SHARE = 100
+"""The fewest failures that are read of a task."""
 _BATCH = 500
 _MAX_FAILURES_WITHOUT_SCAN = 500
 """The same on a store without `Feature.SCAN`, where each job costs a read of its attempts."""
@@ -29,7 +36,7 @@ _Key = tuple[str, str, str]
 
 
 class FailureGroup(Struct, frozen=True):
-    """The jobs of one task that last raised one type of exception, with the same message but for its numbers and ids."""
+    """The jobs of one task that last raised one type of exception, with the same message but for its numbers, ids and paths."""
 
     task: str
     error_type: str
@@ -45,7 +52,11 @@ class FailureGroup(Struct, frozen=True):
     id: str = ""
     """Selects the group as `Search.error_group` or `--error-group`."""
     message: str = ""
-    """The jobs' message. If their messages differ, it has `#` for each number and id."""
+    """The jobs' message. If their messages differ, it has `#` for each number, id and path."""
+    messages: int = 1
+    """If above 1, the group sums this many of the rarer messages of its task and type."""
+    at_least: bool = False
+    """Whether its task has failures that were not read, so that the group may have more jobs."""
 
 
 class Failures(Struct, frozen=True):
@@ -61,9 +72,9 @@ class Failures(Struct, frozen=True):
 def failure_groups(
     store: Store, *, queue: str | None = None, task: str | None = None, since: Micros | None = None, retrying: bool = False
 ) -> Failures:
-    """Group the 10,000 most recent failures by task, exception type and message. `since` leaves out earlier ones.
+    """Group the 10,000 most recent failures, and a share of every other task's, by task, exception type and message.
 
-    With `retrying`, up to 10,000 jobs that wait for a retry are included.
+    `since` leaves out earlier ones. With `retrying`, as many jobs that wait for a retry are included.
 
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
@@ -71,34 +82,80 @@ def failure_groups(
     Failures(groups=[], scanned=0, complete=True)
     """
     Search(queue=queue, task=task, since=since)  # validates them
-    return read_failures(store, read_retrying(store) if retrying else None).groups(queue=queue, task=task, since=since)
+    return read_failures(store, read_retrying(store) if retrying else None).groups(store, Search((), queue, task), since=since)
 
 
 class FailingJobs(Struct, frozen=True):
-    """The jobs whose last attempt failed. Each list has up to one more than `limit`, which shows that it is incomplete."""
+    """The newest jobs whose last attempt failed. A list that lacks some is a `Partial`."""
 
     failed: list[FailedJob]
     retrying: list[FailedJob] | None
-    limit: int
 
     def groups(
-        self, *, queue: str | None = None, task: str | None = None, since: Micros | None = None, declared: Container[str] = ()
+        self,
+        store: Store,
+        scope: Search,
+        *,
+        since: Micros | None = None,
+        declared: Container[str] = (),
+        counts: Sequence[Count] | None = None,
     ) -> Failures:
-        """Group the jobs. If there are too many groups, those of `declared` tasks are kept."""
-        failed, waiting = (
-            [job for job in jobs if job.failed_at >= (since or 0)] for jobs in (self.failed, self.retrying or ())
+        """Group the jobs with the queue, task and error of `scope`, and read those of tasks that newer failures have hidden.
+
+        Each task keeps its largest group. If there are too many groups, those of `declared` tasks come before the others.
+        """
+        if counts is None:
+            counts = all_counts(store) if isinstance(self.failed, Partial) or isinstance(self.retrying, Partial) else ()
+        counts = [each for each in counts if _is_in(scope, each)]
+        failed, lacking = _of_each_task(store, self.failed, counts, scope, retrying=False)
+        waiting, lacking_waiting = _of_each_task(store, self.retrying, counts, scope, retrying=True)
+        lacking = (lacking - {job.task for job in failed if job.failed_at < (since or 0)}) | lacking_waiting
+        jobs = {job.id: (job, True) for job in waiting} | {job.id: (job, False) for job in failed}
+        read = [each for each in jobs.values() if each[0].failed_at >= (since or 0)]
+        both, group = self.retrying is not None, scope.error_group
+        chosen = (
+            (job, retries)
+            for job, retries in read
+            if scope.error_type in (None, job.error_type)
+            and (group is None or is_in_group(group, job.task, job.error_type, job.error))
         )
-        read = failed[: self.limit] + waiting[: self.limit]
-        retries = {job.id for job in waiting[: self.limit]}
-        chosen = ((job, job.id in retries) for job in read if queue in (None, job.queue) and task in (None, job.task))
-        both = self.retrying is not None
-        groups = _grouped(chosen, Search(() if both else (State.FAILED,), queue, failing=both))
-        kept = {group.id for group in sorted(groups, key=lambda group: group.task not in declared)[:MAX_GROUPS]}
-        complete = len(read) == len(failed) + len(waiting) and len(groups) <= MAX_GROUPS
-        return Failures([group for group in groups if group.id in kept], len(read), complete)
+        groups = _grouped(chosen, Search(() if both else (State.FAILED,), scope.queue, failing=both), folds(scope), lacking)
+        largest = {each.task: each.id for each in reversed(groups) if each.task in declared or not declared}
+        ranked = sorted(groups, key=lambda each: (largest.get(each.task) != each.id, each.task not in declared))
+        kept = {each.id for each in ranked[: max(MAX_GROUPS, len(largest))]}
+        return Failures([each for each in groups if each.id in kept], len(read), not lacking and len(kept) == len(groups))
 
 
-def groups_among(store: Store, rows: Iterable[JobRow]) -> list[FailureGroup]:
+def folds(search: Search) -> bool:
+    """Return whether a list of these failures folds the rarer messages. One that is about a single error lists them all."""
+    return search.error_type is None and search.error_group is None
+
+
+def _is_in(scope: Search, each: Count | FailedJob) -> bool:
+    return scope.queue in (None, each.queue) and scope.task in (None, each.task)
+
+
+def _of_each_task(
+    store: Store, newest: list[FailedJob] | None, counts: Sequence[Count], scope: Search, *, retrying: bool
+) -> tuple[list[FailedJob], set[str]]:
+    """Return the newest jobs in the scope, with a share for each task, and the tasks that may have more."""
+    jobs = [job for job in newest or () if _is_in(scope, job)]
+    if not isinstance(newest, Partial):
+        return jobs, set()
+    seen, most = Counter(job.task for job in jobs), Counter[str]()
+    for count in counts:
+        most[count.task] += count.jobs * (count.state in WAITING if retrying else count.state is State.FAILED)
+    lacking = {task for task in most if seen[task] < most[task]}
+    share = max(_limit(store) // max(1, len(lacking)), min(_MIN_SHARE, _limit(store)))
+    if wanted := {task for task in lacking if 2 * seen[task] <= share or most[task] <= share}:
+        found = extended(store).failures_of(sorted(wanted), scope.queue, share + 1, retrying=retrying)
+        jobs = list({job.id: job for job in (*jobs, *found)}.values())
+        if not isinstance(found, Partial):
+            lacking -= wanted - {task for task, number in Counter(job.task for job in found).items() if number > share}
+    return jobs, lacking
+
+
+def groups_among(store: Store, rows: Iterable[JobRow], *, fold: bool = True) -> list[FailureGroup]:
     """Group those of these jobs that have failed or wait for a retry, the largest group first."""
 
     def failing() -> Iterator[tuple[FailedJob, bool]]:
@@ -110,10 +167,12 @@ def groups_among(store: Store, rows: Iterable[JobRow]) -> list[FailureGroup]:
                     error = (row.reason or "")[:MAX_ERROR_LENGTH]
                     yield FailedJob(row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), error), retries
 
-    return _grouped(failing(), Search(failing=True))
+    return _grouped(failing(), Search(failing=True), fold)
 
 
-def _grouped(jobs: Iterable[tuple[FailedJob, bool]], scope: Search) -> list[FailureGroup]:
+def _grouped(
+    jobs: Iterable[tuple[FailedJob, bool]], scope: Search, fold: bool, lacking: Container[str] = ()
+) -> list[FailureGroup]:
     """Each job comes with whether it waits for a retry. Among groups of one size, the latest failure comes first."""
     sizes: Counter[_Key] = Counter()
     retries: Counter[_Key] = Counter()
@@ -129,28 +188,59 @@ def _grouped(jobs: Iterable[tuple[FailedJob, bool]], scope: Search) -> list[Fail
             varied.add(key)
         if job.failed_at > sample.failed_at:
             samples[key] = job
-    groups = []
-    for key, job in sorted(samples.items(), key=lambda each: (-sizes[each[0]], -each[1].failed_at)):
+    kinds: dict[tuple[str, str], list[FailureGroup]] = {}
+    for key, job in samples.items():
         id, message = group_id(*key), key[2] if key in varied else job.error
-        search = Search(scope.states, scope.queue, job.task, error_type=job.error_type, failing=scope.failing, error_group=id)
-        groups.append(
-            FailureGroup(
-                job.task, job.error_type, sizes[key], job.failed_at, job.id, job.error, search, retries[key], id, message
-            )
+        group = FailureGroup(*key[:2], sizes[key], job.failed_at, job.id, job.error, scope, retries[key], id, message)
+        kinds.setdefault(key[:2], []).append(group)
+    return [
+        replace(
+            each,
+            search=replace(scope, task=each.task, error_type=each.error_type, error_group=each.id),
+            at_least=each.task in lacking,
         )
-    return groups
+        for each in _by_size(each for groups in kinds.values() for each in (_folded(groups) if fold else groups))
+    ]
+
+
+def _by_size(groups: Iterable[FailureGroup]) -> list[FailureGroup]:
+    return sorted(groups, key=lambda each: (-each.jobs, -each.last_at))
+
+
+def _folded(groups: list[FailureGroup]) -> list[FailureGroup]:
+    """Keep a few groups of one task and type, and sum the rest. Large groups stay, and those that begin with another word."""
+    if len(groups) <= _MAX_MESSAGES + 1:
+        return groups
+    groups, total = _by_size(groups), sum(each.jobs for each in groups)
+    firsts = {each.id for each in {masked(each.message).partition(" ")[0]: each for each in reversed(groups)}.values()}
+    groups.sort(key=lambda each: each.id not in firsts and 10 * each.jobs < total)
+    kept, rest = groups[:_MAX_MESSAGES], groups[_MAX_MESSAGES:]
+    latest = max(rest, key=lambda each: each.last_at)
+    folded = replace(
+        latest,
+        jobs=sum(each.jobs for each in rest),
+        retrying=sum(each.retrying for each in rest),
+        id=rest_id(latest.task, latest.error_type, (each.id for each in kept)),
+        message=f"{len(rest):,} other messages, such as: {latest.message}",
+        messages=len(rest),
+    )
+    return [*kept, folded]
 
 
 def read_retrying(store: Store) -> list[FailedJob]:
-    """Read the jobs that wait for a retry, newest first."""
-    return extended(store).retrying(_limit(store) + 1)
+    """Read the jobs that wait for a retry, newest first. If there may be more, the list is a `Partial`."""
+    return _bounded(store, extended(store).retrying(_limit(store) + 1))
 
 
 def read_failures(store: Store, retrying: list[FailedJob] | None) -> FailingJobs:
     """Read the most recently failed jobs. A job of `retrying` that has failed permanently meanwhile is counted once."""
-    failed = extended(store).failures(_limit(store) + 1)
+    failed = _bounded(store, extended(store).failures(_limit(store) + 1))
     ids = {job.id for job in failed}
-    return FailingJobs(failed, retrying and [job for job in retrying if job.id not in ids], _limit(store))
+    return FailingJobs(failed, retrying and type(retrying)(job for job in retrying if job.id not in ids))
+
+
+def _bounded(store: Store, jobs: list[FailedJob]) -> list[FailedJob]:
+    return Partial(jobs[:-1]) if len(jobs) > _limit(store) else jobs
 
 
 def _limit(store: Store) -> int:

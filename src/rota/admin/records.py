@@ -172,6 +172,7 @@ def worker_record(row: WorkerRow) -> Record:
         "excluded_queues": row.excluded,
         "tasks": row.tasks,
         "concurrency": row.concurrency,
+        "queue_slots": row.queue_slots,
         "lease": to_seconds(row.lease),
         "version": row.version,
         "started_at": iso_timestamp(row.started_at),

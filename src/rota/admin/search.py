@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import islice
@@ -9,7 +10,7 @@ from itertools import islice
 import msgspec
 from msgspec import Struct
 
-from rota._utils.clock import SECOND, Micros
+from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.ids import is_id
 from rota.admin.counts import all_counts, finished_counts, unfinished_counts
 from rota.admin.dependencies.followers import find_stranded
@@ -19,10 +20,12 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import FINAL, Count, Filter, JobRow, State
 from rota.model.context_facts import OWNER
+from rota.model.queries import ScanStep, TextFilter
 from rota.model.states import WAITING
-from rota.rules.error_groups import GROUP_ID_LENGTH, error_text, group_id, masked
+from rota.rules.error_groups import error_text, is_group_id, is_in_group
 from rota.rules.options import check_flag, check_name
 from rota.rules.search import Hidden, matches, parse_query
+from rota.rules.search_filter import text_filter
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import whole_call
@@ -30,6 +33,8 @@ from rota.tasks.redaction.values import Redactor
 
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""
+MAX_FILTERED = 250_000
+"""The same if the store also tests their text or their owner."""
 MAX_LOADED = 2_000
 """The most jobs that one call loads, to test their time, error or arguments."""
 MAX_PAGE = 1_000
@@ -43,6 +48,11 @@ _CLOCK_SKEW: Micros = 5 * SECOND
 """How far the time in a job's id, which is the client's, may differ from its `created_at`, which is the store's."""
 _MAX_ID_MILLIS = 2**48 - 1
 
+_FOLLOWERS = TextFilter((tuple("dependency "),))
+"""Passes the jobs that were cancelled because of a parent."""
+
+_Candidate = tuple[str, bool, int]
+"""An id, whether its job may match, and how many jobs were examined since the one before."""
 ArgsMatcher = Callable[[JobRow, str], bool]
 """Returns whether a job's arguments match the text of a search."""
 
@@ -99,7 +109,7 @@ class Search(Struct, frozen=True):
         for name in ("error", "error_type", "text", "query", "fair", "error_group"):
             if (value := getattr(self, name)) is not None and not isinstance(value, str):
                 raise ConfigError(f"{name}={brief(value)}: pass a string")
-        if self.error_group is not None and len(self.error_group) != GROUP_ID_LENGTH:
+        if self.error_group is not None and not is_group_id(self.error_group):
             raise ConfigError(f"error_group={brief(self.error_group)}: pass an id that `rota jobs failures` lists")
         check_flag("failing", self.failing)
         check_flag("stranded", self.stranded)
@@ -195,7 +205,8 @@ def search_jobs(
 ) -> SearchPage:
     """Return up to `limit` matching jobs, newest first, and where to continue.
 
-    One call examines at most 20,000 jobs and loads at most 2,000, so a page may be short or empty although older jobs match.
+    One call examines about 20,000 jobs, or 250,000 if the store can test `Search.query`, and loads at most 2,000. So a page
+    may be short or empty although older jobs match.
     `match_args` tests `Search.text`, and `redactor` hides values from `Search.query`. `now` is the time of a test clock, if the
     app has one. With `oldest_first`, `before` continues with newer jobs.
 
@@ -234,6 +245,19 @@ def count_jobs(
     scan = _Scan(store, search, before, match_args, now, redactor)
     found = list(scan.matches(first_batch=_BATCH))
     return MatchCount(len(found), scan.scanned, scan.before, began, found[:_BATCH])
+
+
+def count_by_state(
+    store: Store, search: Search, seconds: float, *, now: Micros | None = None, redactor: Redactor | None = None
+) -> tuple[Counter[str], bool]:
+    """Count the matching jobs for about that long. Also return whether those are all."""
+    counts: Counter[str] = Counter()
+    before, deadline = None, monotonic() + seconds
+    while True:
+        scan = _Scan(store, search, before, args_contain, now, redactor)
+        counts.update(job.state for job in scan.matches(first_batch=_BATCH))
+        if (before := scan.before) is None or monotonic() >= deadline:
+            return counts, before is None
 
 
 def all_matches(
@@ -298,6 +322,7 @@ class _Scan:
         self.before = before
         self._loaded: dict[str, JobRow] = {}
         self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
+        self._most = MAX_SCANNED
         self._candidates = _workflows(store, self._examine(before)) if search.workflow else self._examine(before)
         self._last_read: str | None = None
 
@@ -305,12 +330,12 @@ class _Scan:
         """Yield the matching jobs until the end, where `before` becomes `None`, or until a limit is reached."""
         loaded = 0
         size = min(first_batch, _BATCH)
-        while self.scanned < MAX_SCANNED and loaded < MAX_LOADED and self._text < _MAX_LOADED_TEXT:
+        while self.scanned < self._most and loaded < MAX_LOADED and self._text < _MAX_LOADED_TEXT:
             examined, wanted, ended = self._read(min(size, MAX_LOADED - loaded))
             rows = self._load(wanted)
             found = {row.id: row for row in self._select(rows)}
-            for self.before in examined:  # the cursor follows the loop
-                self.scanned += 1
+            for self.before, jobs in examined:  # the cursor follows the loop
+                self.scanned += jobs
                 if self.before in found:
                     yield found[self.before]
             if ended:
@@ -323,27 +348,53 @@ class _Scan:
     def has_more(self) -> bool:
         """Return whether any job is left to examine. It consumes one, so call it last."""
         return self._last_read != self.before or any(
-            self._floor <= id <= self._ceiling for id, _ in islice(self._candidates, 1)
+            self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1)
         )
 
-    def _read(self, size: int) -> tuple[list[str], list[str], bool]:
-        """Examine jobs until `size` pass the filter. Return all their ids, those that pass, and whether none is left."""
-        examined: list[str] = []
+    def _read(self, size: int) -> tuple[list[tuple[str, int]], list[str], bool]:
+        """Examine jobs until `size` pass the filter. Return the positions reached, the ids that pass, and if none is left."""
+        examined: list[tuple[str, int]] = []
         wanted: list[str] = []
-        for id, passes in self._candidates:
+        scanned = self.scanned
+        for id, passes, jobs in self._candidates:
             if not self._floor <= id <= self._ceiling:
                 break
-            examined.append(id)
-            self._last_read = id
+            examined.append((id, jobs))
+            self._last_read, scanned = id, scanned + jobs
             if passes:
                 wanted.append(id)
-            if len(wanted) >= size or self.scanned + len(examined) >= MAX_SCANNED:
+            if len(wanted) >= size or scanned >= self._most:
                 return examined, wanted, False
         return examined, wanted, True
 
-    def _examine(self, before: str | None) -> Iterator[tuple[str, bool]]:
+    def _examine(self, before: str | None) -> Iterator[_Candidate]:
         if self._search.fair is not None and isinstance(self._redactor.fair_key(self._search.fair), Hidden):
             return
+        if (steps := self._filtered(before)) is None:
+            yield from ((id, passes, 1) for id, passes in self._unfiltered(before))
+            return
+        self._most = MAX_FILTERED
+        for step in steps:
+            rest = step.examined - len(step.ids)
+            yield from ((id, True, 1 + rest * (id == step.last)) for id in step.ids)
+            if step.last not in step.ids[-1:]:
+                yield step.last, False, rest
+
+    def _filtered(self, before: str | None) -> Iterator[ScanStep] | None:
+        """Let the store leave out the jobs that cannot match, unless an index has fewer or it has nothing to test."""
+        search, store = self._search, extended(self._store)
+        if self._named or self._awaiting is not None or search.key is not None or not implements(store, "scan_text"):
+            return None
+        if search.owner is not None and not self._oldest_first:
+            return store.scan_owned(self._filter, search.owner, before)
+        text = text_filter(self._query, self._redactor.parameter_names()) if self._query.terms else None
+        if text is None and not search.stranded:
+            return None
+        return store.scan_text(
+            self._filter, text or _FOLLOWERS, before, oldest_first=self._oldest_first, attempted=search.by_failure
+        )
+
+    def _unfiltered(self, before: str | None) -> Iterator[tuple[str, bool]]:
         if self._named or self._awaiting is not None:
             self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.key)}
             ids = [
@@ -397,7 +448,7 @@ class _Scan:
         if search.by_failure:
             rows = [row for row in rows if row.state is State.FAILED or is_retrying(self._store, row, types.get(row.id))]
         if (group := search.error_group) is not None:
-            rows = [row for row in rows if group == group_id(row.task, types.get(row.id, ""), masked(row.reason or ""))]
+            rows = [row for row in rows if is_in_group(group, row.task, types.get(row.id, ""), row.reason or "")]
         if by_error:
             error = (search.error or "").casefold()
             rows = [
@@ -439,11 +490,11 @@ def is_retrying(store: Store, job: JobRow, error_type: str | None) -> bool:
     return job.attempt > 0 or any(each.outcome == "snoozed" for each in extended(store).last_attempts(job.id, 1)[0])
 
 
-def _workflows(store: Store, candidates: Iterator[tuple[str, bool]]) -> Iterator[tuple[str, bool]]:
+def _workflows(store: Store, candidates: Iterator[_Candidate]) -> Iterator[_Candidate]:
     """Let only the jobs that have links pass, without loading the others."""
     while batch := list(islice(candidates, _BATCH)):
-        linked = set(extended(store).with_links([id for id, passes in batch if passes]))
-        yield from ((id, id in linked) for id, _ in batch)
+        linked = set(extended(store).with_links([id for id, passes, _ in batch if passes]))
+        yield from ((id, id in linked, jobs) for id, _, jobs in batch)
 
 
 def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:

@@ -538,11 +538,12 @@ class Client:
         """Does no I/O, so a coroutine may call it."""
         return extended(self.app.store).waiter(id) if self.app._lazy_store.is_open else Waiter()
 
-    def check_may_block(self, job: JobRow) -> None:
+    def check_may_block(self, id: str) -> None:
+        """Raise if a blocking wait for this job could never end."""
         if running_loop() is not None:
             from rota.tasks.blocking_wait import check_not_deadlocked
 
-            check_not_deadlocked(self.app, job)
+            check_not_deadlocked(self.app, id)
 
     def parent(self, link: Link) -> Parent:
         return Parent(link, self._parent_result, self.link_store)

@@ -104,6 +104,8 @@ class _Rehearsal:
             return obstacle if finding.verdict in (Verdict.OK, Verdict.WARNS) else finding
         else:
             finding = self._replay(attempt)
+            while attempt.wants_replay:
+                finding = self._replay(attempt := RehearsedAttempt(job, task, saved))
         if finding.verdict not in (Verdict.OK, Verdict.WARNS):
             return finding
         unread = Unread() if attempt is None else attempt.unread

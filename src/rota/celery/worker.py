@@ -87,7 +87,8 @@ def run(controller: Any) -> None:
         is_ready = False
         while not (main if main and is_ready else worker).wait(_POLL_INTERVAL):
             shutdown.step()
-            if (server := worker._children.fork_server) is not None and shutdown.exitcode is None and not server.is_alive():
+            has_died = (server := worker._children.fork_server) is not None and not server.is_alive()
+            if has_died and shutdown.exitcode is None and not worker._stopping.is_set():  # a stopping worker closes it
                 log.critical("the process that forks the pool has died, so the worker exits")
                 shutdown.stop(cold=False, exitcode=EX_FAILURE)
             if joined.event.is_set() and not is_ready:

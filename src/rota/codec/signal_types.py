@@ -35,7 +35,7 @@ class Shape(Struct, frozen=True, omit_defaults=True):
     """The JSON that a type accepts. Descriptions are stored, so a `kind` that this release does not know accepts anything."""
 
     kind: str = "any"
-    """A key of `_SCALARS`, or `enum`, `union`, `array`, `tuple`, `map` or `object`."""
+    """A key of `SCALARS`, or `enum`, `union`, `array`, `tuple`, `map` or `object`."""
     label: str = ""
     """The name to show for a type that is not checked."""
     parts: list[Shape] = []
@@ -45,6 +45,8 @@ class Shape(Struct, frozen=True, omit_defaults=True):
     closed: bool = False
     """Whether an object refuses other keys than its `fields`."""
     values: list[Any] = []
+    names: list[str] = []
+    """The names of an enum's `values`, unless those are all strings."""
     limits: dict[str, Any] = {}
     """The arguments of a scalar's `msgspec.Meta`."""
     lax: bool = False
@@ -109,7 +111,7 @@ def _describe(kind: object) -> str | None:
     return None
 
 
-_SCALARS: dict[str, Any] = {
+SCALARS: dict[str, Any] = {
     "None": None,
     "bool": bool,
     "int": int,
@@ -175,7 +177,7 @@ class _Describer:
             case info.StructType() | info.DataclassType() | info.TypedDictType():
                 return self._record(kind, depth)
         name = type(kind).__name__.removesuffix("Type").lower()
-        if (scalar := next((each for each in _SCALARS if each.lower() == name), None)) is None:
+        if (scalar := next((each for each in SCALARS if each.lower() == name), None)) is None:
             return Shape(label=getattr(getattr(kind, "cls", None), "__name__", ""))
         return Shape(scalar, limits={key: limit for key in _LIMITS if (limit := getattr(kind, key, None)) is not None})
 
@@ -227,7 +229,8 @@ def _may_default(schema: Any) -> bool:
 def _enum(cls: Any) -> Shape:
     if issubclass(cls, Flag) or cls._missing_.__func__ is not Enum._missing_.__func__:  # type: ignore[attr-defined]
         return Shape(label=cls.__name__)
-    return Shape("enum", values=[member.value for member in cls])
+    values = [member.value for member in cls]
+    return Shape("enum", values=values, names=[] if all(type(each) is str for each in values) else [each.name for each in cls])
 
 
 def _mismatches(shape: Shape, raw: Raw, path: str) -> Iterator[str]:
@@ -259,8 +262,8 @@ def _mismatches(shape: Shape, raw: Raw, path: str) -> Iterator[str]:
                     yield from (f"{path}: the field {brief(key)} is unknown" for key in entries if key not in shape.fields)
             case kind if kind in _LAX and shape.lax:
                 yield from _lax_mismatches(kind, raw, path)
-            case kind if kind in _SCALARS:
-                scalar: Any = _SCALARS[kind]
+            case kind if kind in SCALARS:
+                scalar: Any = SCALARS[kind]
                 msgspec.json.decode(raw, type=Annotated[scalar, msgspec.Meta(**shape.limits)] if shape.limits else scalar)
     except msgspec.ValidationError as error:
         yield f"{path}: {str(error)[:1].lower()}{str(error)[1:]}"

@@ -22,12 +22,13 @@ from rota._utils.version import __version__
 from rota.admin import Count, UnfinishedCount, finished_counts, unfinished_counts
 from rota.admin.audit import Recorder, describe_change, record
 from rota.admin.bulk import BulkChange, Change
-from rota.admin.failures import MAX_FAILURES, FailingJobs, Failures, read_failures, read_retrying
+from rota.admin.failures import FailingJobs, Failures, read_failures, read_retrying
 from rota.admin.health.problems.failures import FAILING_RATE
 from rota.admin.health.wait_limits import WaitLimits
 from rota.admin.jobs import BATCH_SIZE
 from rota.admin.queues import queue_pause, task_pauses
 from rota.admin.schedules import timing_in_words
+from rota.admin.search import Search
 from rota.app import Rota
 from rota.codec.text import clean, one_line
 from rota.dashboard import charts, formats
@@ -35,7 +36,7 @@ from rota.dashboard.access import Access
 from rota.dashboard.urls import local_url, relative_root, store_root
 from rota.errors import StoreError
 from rota.model import JobRow, PauseRow, WorkerRow
-from rota.model.queries import FailedJob
+from rota.model.queries import FailedJob, Partial
 from rota.rules.options import NAME_LIMIT
 from rota.rules.queues.pauses import ALL_QUEUES
 from rota.rules.workers.prefetch import is_starting
@@ -60,7 +61,7 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update(formats.FILTERS, in_words=timing_in_words)
-_TEMPLATES.globals.update(is_starting=is_starting, failing_rate=FAILING_RATE, max_failures=MAX_FAILURES)
+_TEMPLATES.globals.update(is_starting=is_starting, failing_rate=FAILING_RATE)
 _TEMPLATES.globals.update(version=__version__, no_value=formats.NO_VALUE, bars=charts.bars, periods=charts.PERIOD_NAMES)
 
 
@@ -214,8 +215,13 @@ class Page(BasePage):
     def failing(self) -> FailingJobs:
         return read_failures(self.store, self.retrying)
 
-    def failures(self, queue: str | None, task: str | None) -> Failures:
-        return self.failing.groups(queue=queue, task=task, declared=self.declared_tasks)
+    @property
+    def more_retrying(self) -> str:
+        """What follows a number of retrying jobs: a plus if not all were read."""
+        return "+" if isinstance(self.retrying, Partial) else ""
+
+    def failures(self, scope: Search) -> Failures:
+        return self.failing.groups(self.store, scope, declared=self.declared_tasks, counts=self.all_counts)
 
     def totals(self, queue: str | None, task: str | None) -> Counter[str]:
         """Return the number of jobs by state, and the number that are `retrying`."""

@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from functools import reduce
+from operator import or_
 
+import msgspec
 from msgspec import Struct
 
-from rota.codec.signal_types import Shape, SignalType
+from rota.codec.cells.numbers import Numbers
+from rota.codec.cells.row_fields import Field
+from rota.codec.cells.values import CellType, Spelling
+from rota.codec.signal_types import SCALARS, Shape, SignalType
 from rota.codec.untyped import raw_json
+from rota.errors import ArgumentsError
 
 _MAX_BUTTONS = 6
-_TEXTS = ("str", "datetime", "date", "time", "timedelta", "UUID", "Decimal")
-"""The types that are JSON strings."""
+_CELL = "cell:"
+"""Begins the name of a field that is read like a cell. Its types follow, and a question mark if it may be left out."""
+_EXAMPLES = {"datetime": "2030-01-31 14:30", "date": "2030-01-31", "timedelta": "90s", "int": "1234"}
+_EXAMPLES |= dict.fromkeys(("float", "Decimal"), "1234.5")
 _PYTHON_WORDS = {"True": "true", "False": "false", "None": "null"}
 
 
@@ -43,38 +52,60 @@ def form_for(expected: SignalType | None, *, as_json: bool = False) -> ValueForm
     if shape.kind == "object":
         inputs = [_input(field, f".{name}", name, name not in shape.optional) for name, field in shape.fields.items()]
         return ValueForm(inputs, is_object=True)
-    if choices or shape.kind in (*_TEXTS, "int", "float"):
+    if choices or _scalars(shape):
         return ValueForm([_input(shape, "", "Value", required=True)])
     return ValueForm([Input("value", "Value as JSON")], is_json=True)
 
 
 def read_value(form: Mapping[str, str]) -> str:
-    """Return the submitted value as JSON. Raises `ArgumentsError` if a field of an object has invalid JSON."""
-    if "object" not in form:
-        return _json(form.get("value", "")) or json.dumps(form.get("text"), ensure_ascii=False)
-    members = []
+    """Return the submitted value as JSON. Raises `ArgumentsError` if a field cannot be read."""
+    values = {}
     for field, text in form.items():
         kind, _, name = field.partition(".")
-        if kind == "text" or (kind == "optional" and text):
-            members.append((name, json.dumps(text, ensure_ascii=False)))
-        elif kind == "value" and text.strip():
-            members.append((name, bytes(raw_json(_json(text))).decode()))
-    return "{" + ",".join(f"{json.dumps(name, ensure_ascii=False)}:{value}" for name, value in members) + "}"
+        if kind == "value" and text.strip():
+            values[name] = bytes(raw_json(_json(text))).decode() if "object" in form else _json(text)
+        elif kind == "text" or (kind == "optional" and text):
+            values[name] = json.dumps(text, ensure_ascii=False)
+        elif kind.startswith(_CELL) and (text.strip() or not kind.endswith("?")):
+            values[name] = _cell(kind.removeprefix(_CELL).removesuffix("?").split("|"), name, text)
+    if "object" not in form:
+        return values.get("", "null")
+    return "{" + ",".join(f"{json.dumps(name, ensure_ascii=False)}:{value}" for name, value in values.items()) + "}"
 
 
 def _json(text: str) -> str:
     return _PYTHON_WORDS.get(text.strip(), text.strip())
 
 
+def _cell(kinds: list[str], name: str, text: str) -> str:
+    """Read a field as a cell of a file is read. The advice about a file's options is replaced."""
+    kind = reduce(or_, (SCALARS.get(each, str) or type(None) for each in kinds))
+    try:
+        return msgspec.json.encode(CellType(Field(kind, False), Spelling(), Numbers(None)).read(text)).decode()
+    except ArgumentsError as error:
+        problem = str(error) if text.strip() else "the field is empty: fill it in"
+        if " --" in problem:
+            problem = f"{problem.rpartition(': ')[0]}: write it like {' or '.join(filter(None, map(_EXAMPLES.get, kinds)))}"
+        raise ArgumentsError(f"{name or 'value'}: {problem}") from None
+
+
+def _scalars(shape: Shape) -> list[str]:
+    """Return the members of a type that has only scalars which a cell can hold."""
+    kinds = [part.kind for part in shape.parts] if shape.kind == "union" else [shape.kind]
+    return kinds if all(kind in SCALARS and kind != "bytes" for kind in kinds) else []
+
+
 def _input(shape: Shape, suffix: str, label: str, required: bool) -> Input:
     optional = "" if required else ", optional"
     if choices := _choices(shape):
         return Input(f"value{suffix}", label, optional.removeprefix(", "), choices, required)
-    kinds = [part.kind for part in shape.parts if part.kind != "None"] if shape.kind == "union" and not required else []
-    kind = kinds[0] if len(kinds) == 1 else shape.kind
-    if kind in _TEXTS:
-        return Input(("text" if required else "optional") + suffix, label, kind + optional, required=required and kind != "str")
-    return Input(f"value{suffix}", label, (kind if kind in ("int", "float") else "JSON") + optional, required=required)
+    if not (kinds := _scalars(shape)):
+        return Input(f"value{suffix}", label, "JSON" + optional, required=required)
+    hint = " or ".join(kind for kind in kinds if kind != "None") + (", optional" if "None" in kinds else optional)
+    if kinds == ["str"] or (not required and {*kinds} == {"str", "None"}):
+        return Input(("text" if required else "optional") + suffix, label, hint)
+    name = _CELL + "|".join(kinds) + ("" if required else "?")
+    return Input(name + suffix, label, hint, required=required and {"str", "None"}.isdisjoint(kinds))
 
 
 def _choices(shape: Shape) -> list[tuple[str, str]]:
@@ -85,7 +116,8 @@ def _choices(shape: Shape) -> list[tuple[str, str]]:
         case "None":
             return [("null", "None")]
         case "enum":
-            return [(json.dumps(value, ensure_ascii=False), str(value) or '""') for value in shape.values]
+            labels = shape.names or [str(value) or '""' for value in shape.values]
+            return [(json.dumps(value, ensure_ascii=False), label) for value, label in zip(shape.values, labels, strict=False)]
         case "union" if all(parts := [_choices(part) for part in shape.parts]):
             return sorted((choice for part in parts for choice in part), key=lambda choice: choice[0] == "null")
     return []

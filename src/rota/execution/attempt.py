@@ -680,6 +680,11 @@ class Attempt:
         """Note that the store counts this attempt as the job's first, because it has saved a new step."""
         self.job = replace(self.job, excused=self.job.claim - 1)
 
+    @property
+    def wants_replay(self) -> bool:
+        """Whether the run has ended only to be repeated, in this process if possible."""
+        return self.step_run is not None and self.step_run._run.wants_replay
+
     def check_not_halted(self) -> None:
         """Raise again what a step raised to end this run, in case the task has swallowed it."""
         if self.step_run is not None:

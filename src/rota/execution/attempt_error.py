@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from rota._utils.memory import clear_frames
+from rota._utils.exceptions import clear_frames
 from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.model import (
     Failure,

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from rota._introspection.call_sites import call_sites
 from rota._utils.contexts import mutable, own_copies
+from rota._utils.exceptions import clear_frames
 from rota._utils.lazy_modules import LazyModule
-from rota._utils.memory import clear_frames
 from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost

@@ -70,12 +70,18 @@ async def jobs(context: Context) -> Response:
 
 
 def _own_jobs(context: Context, query: ListQuery) -> Response:
-    """No index has the owner, so each page examines a bounded number of jobs, and may be short although others follow."""
+    """`next` is always one of the caller's jobs, because the ids of others would show their volume."""
     grant, app = context.grant, context.app
     key = scoped_name(grant, query.key) if query.key and grant.scopes("key") else query.key
     search = Search(query.status, query.queue, query.task, key, owner=owner_name(grant))
-    page = search_jobs(app.store, search, limit=query.limit, before=query.before, now=app.now())
-    return respond({"jobs": [context.shown(row) for row in page.jobs if grant.allows("list", row.task)], "next": page.before})
+    rows: list[JobRow] = []
+    before = query.before
+    while len(rows) < query.limit:
+        page = search_jobs(app.store, search, limit=query.limit - len(rows), before=before, now=app.now())
+        rows += (row for row in page.jobs if grant.allows("list", row.task))
+        if (before := page.before) is None:
+            break
+    return respond({"jobs": [context.shown(row) for row in rows], "next": before})
 
 
 async def queues(context: Context) -> Response:

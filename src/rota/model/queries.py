@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from typing import TypeVar
+
 from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.model.admin import Count
 from rota.model.jobs import JobRow
 
+_T = TypeVar("_T")
+
+MAX_PATTERNS = 3
 MAX_ERROR_LENGTH = 300
 """The number of characters of an error that `FailedJob` keeps."""
 
@@ -41,6 +46,33 @@ class FailedJob(Struct, frozen=True, gc=False):
     """The exception type of its last attempt; empty if none was recorded."""
     error: str
     """The start of its `reason`."""
+
+
+class Partial(list[_T]):
+    """A list that may lack items, because its read was bounded."""
+
+
+TextPattern = tuple[str, ...]
+"""For each character of a text, the characters that may stand in its place."""
+
+
+class TextFilter(Struct, frozen=True):
+    """Selects jobs by their id, task, queue, key, sequence, arguments, context, reason and last exception type, as stored."""
+
+    patterns: tuple[TextPattern, ...]
+    """From one to `MAX_PATTERNS`. Each must occur in one of the texts."""
+    keeps_escaped: bool = True
+    """Whether a job also passes if its arguments or context have a `\\u` escape."""
+
+
+class ScanStep(Struct, frozen=True):
+    """What one read of a scan has found."""
+
+    ids: list[str]
+    """The jobs that may match, in the order of the scan."""
+    examined: int
+    last: str
+    """The last id that was examined."""
 
 
 class LimitJobs(Struct, frozen=True):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 from rota._utils.clock import Micros
+from rota.model.queries import Partial
 
 
 class SignalWait(Struct, frozen=True):
@@ -26,5 +27,5 @@ class SignalWait(Struct, frozen=True):
     """Whether it waits in `wait_any`, for a signal or a message of this name."""
 
 
-class PartialWaits(list[SignalWait]):
-    """The waits among some of the scheduled jobs. A higher limit makes the store examine more."""
+PartialWaits = Partial
+"""The name under which custom stores of 0.4.0 import it."""

@@ -71,6 +71,8 @@ class WorkerRow(Struct, frozen=True):
     """The last such request: `quiet`, `resume` or `stop`. The worker reads it with its next heartbeat."""
     quiet: bool = False
     """Whether it has stopped claiming until it is resumed."""
+    queue_slots: dict[str, int] = {}
+    """The most slots that it gives to single queues."""
 
     @property
     def claims(self) -> bool:

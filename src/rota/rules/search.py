@@ -41,6 +41,8 @@ class Term(Struct, frozen=True):
     value: str
     name: str | None = None
     """The argument or field that must equal `value`."""
+    typed: str = ""
+    """The name and the value as they were written. A key or a sequence matches only if it equals that."""
 
 
 class Query(Struct, frozen=True):
@@ -66,9 +68,8 @@ def parse_query(text: str) -> Query:
     for found in _TERM.finditer(text):
         if name := found["key"] or found["name"]:
             terms.append(_term(_unquoted(found["value"]), name, found[0].rstrip(",}")))
-        elif found["label"]:  # `name:value` is also text, as a URL or a key such as `order:7` is
-            text_term = _term(found["word"].rstrip(",:…"))
-            terms.append(Term(text_term.pattern, _unquoted(found["labelled"]), found["label"]))
+        elif found["label"] and not found["labelled"].startswith(("//", "\\")):  # a URL or a Windows path is text
+            terms.append(_term(_unquoted(found["labelled"]), found["label"], found["word"].rstrip(",:…")))
         else:
             terms.append(_term(_unquoted(found["phrase"]) if found["phrase"] else found["word"].rstrip(",:…") or found["word"]))
     if terms and not any(term.name or term.value for term in terms):  # it must not select every job
@@ -80,20 +81,38 @@ def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> boo
     """Return whether a job matches every term. `values` has its redacted arguments and context."""
     pairs = list(_pairs("", values))
     error = error_text(error_type, job.reason or "")
-    own = (job.task, job.queue, job.key or "", job.sequence or "", error)
-    text = "\n".join([*own, *(f"{name}\n{value}" for name, value in pairs)])
+    names = (job.task, job.queue, job.key or "", job.sequence or "")
+    text = "\n".join([error, *(f"{name}\n{value}" for name, value in pairs)])
     for term in query.terms:
-        is_id = term.name in (None, "id") and job.id.endswith(term.value.strip("[]")) and _ID_SUFFIX.fullmatch(term.value)
+        is_id = job.id.endswith(term.value.strip("[]")) and may_be_id(term)
+        is_named = any(map(term.pattern.search, names)) if term.name is None else term.typed in names
         is_equal = (term.name, term.value) in pairs or (term.name in _FIELDS and getattr(job, _FIELDS[term.name]) == term.value)
-        if not (is_id or is_equal or term.pattern.search(text) or _has_json(term, values)):
+        if not (is_id or is_named or is_equal or term.pattern.search(text) or _has_json(term, values)):
             return False
     return True
 
 
-def _term(value: str, name: str | None = None, typed: str | None = None) -> Term:
+def term_for(name: str, value: str) -> str:
+    """Return the search for exactly this value.
+
+    >>> term_for("customer", "acme"), term_for("customer", "Ada L"), term_for("shop name", "acme")
+    ('customer=acme', 'customer="Ada L"', '"acme"')
+    """
+    quoted = json.dumps(value, ensure_ascii=False)
+    if not re.fullmatch(r"[^\W\d][\w.-]*", name):
+        return quoted
+    return f"{name}={value if re.fullmatch(r'[a-z0-9_.@-]+', value) else quoted}"
+
+
+def may_be_id(term: Term) -> bool:
+    """Return whether the term matches a job whose id ends in it."""
+    return term.name in (None, "id") and _ID_SUFFIX.fullmatch(term.value) is not None
+
+
+def _term(value: str, name: str | None = None, typed: str = "") -> Term:
     """A number never matches a part of a longer one, and `name=value` matches in a text only as whole words."""
     if name is not None:
-        return Term(re.compile(rf"(?<![\w.-]){re.escape(typed or f'{name}={value}')}(?![.-]?\w)"), value, name)
+        return Term(re.compile(rf"(?<![\w.-]){re.escape(typed)}(?![.:/@+-]*\w)"), value, name, typed)
     start, end = (r"(?<!\d)" if value[:1].isdigit() else ""), (r"(?!\d)" if value[-1:].isdigit() else "")
     return Term(re.compile(start + re.escape(value) + end, re.IGNORECASE), value)
 

@@ -23,7 +23,7 @@ from rota.model import (
     Settled,
     State,
 )
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial, UnfinishedCount
 from rota.model.states import WAITING
 from rota.model.workflows import Appended
 from rota.stores.base import ExtendedStore, Feature, Store, supports
@@ -31,6 +31,7 @@ from rota.stores.base.search import Reader
 from rota.stores.base.steps import has_links
 from rota.stores.base.waiter import Waiter
 
+_MAX_EXAMINED = 500
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
 """The first feature that names each method."""
 
@@ -82,6 +83,8 @@ _REFUSALS = {
     "set_key_sizes": "the store {url} does not support a size for one key of a limit: use SQLite, Postgres or Redis",
     "prune_tasks": "the store {url} does not support a retention for one task: set it on the app, or use another store",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
+    "scan_text": "the store {url} cannot filter jobs by their text: use scan",
+    "scan_owned": "the store {url} cannot filter jobs by their owner: use scan",
     "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
     "with_links": "the store {url} cannot list workflows: use SQLite, Postgres or Redis",
     "save_step": "the store {url} does not support steps and dependencies: use SQLite, Postgres or Redis",
@@ -229,7 +232,18 @@ class _Replacements:
         return {id: last.failure.type for id in ids for last in self._store.attempts(id)[-1:] if last.failure is not None}
 
     def failures(self, limit: int) -> list[FailedJob]:
-        rows = self._store.latest(State.FAILED, limit)
+        return self._failed(self._store.latest(State.FAILED, limit))
+
+    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
+        states = WAITING if retrying else (State.FAILED,)
+        pages = [self._store.find(Filter(states, queue, task), each) for task in tasks]
+        jobs = [job for rows in pages for job in (self._retrying(rows) if retrying else self._failed(rows))]
+        return Partial(jobs) if retrying and any(len(rows) == each for rows in pages) else jobs
+
+    def blocking_halted(self, limit: int) -> list[str]:
+        return [row.id for row in self._store.latest(State.FAILED, _MAX_EXAMINED) if row.halted][:limit]
+
+    def _failed(self, rows: Sequence[JobRow]) -> list[FailedJob]:
         types = self.error_types([row.id for row in rows])
         return [
             FailedJob(
@@ -239,9 +253,13 @@ class _Replacements:
         ]
 
     def retrying(self, limit: int) -> list[FailedJob]:
+        rows = self._store.find(Filter(WAITING), limit)
+        return Partial(self._retrying(rows)) if len(rows) == limit else self._retrying(rows)
+
+    def _retrying(self, rows: Sequence[JobRow]) -> list[FailedJob]:
         return [
             FailedJob(row.id, row.task, row.queue, last.ended_at, last.failure.type, (row.reason or "")[:MAX_ERROR_LENGTH])
-            for row in self._store.find(Filter(WAITING), limit)
+            for row in rows
             if row.attempt
             for last in self._store.attempts(row.id)[-1:]
             if last.failure is not None and last.failure.type

@@ -34,6 +34,7 @@ class Registration:
         excluded: Sequence[str] = (),
         task_versions: Mapping[str, int] | None = None,
         retentions: Mapping[str, dict[State, Micros]] | None = None,
+        queue_slots: Mapping[str, int] | None = None,
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
@@ -50,6 +51,7 @@ class Registration:
             excluded=list(excluded),
             task_versions=dict(task_versions or {}),
             retentions=dict(retentions or {}),
+            queue_slots=dict(queue_slots or {}),
         )
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

@@ -147,6 +147,7 @@ class Worker(Generic[AppT]):
             self._choice.excluded,
             task_versions(app.tasks.values()),
             {name: task.retention for name, task in app.tasks.items() if task.retention},
+            queue_slots,
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns, queue_slots, prefetch)
         self._poll = poll_seconds

@@ -100,7 +100,9 @@ def test_a_job_that_waits_for_another_is_no_stall(store_url: str) -> None:
 def test_a_job_that_is_claimed_between_the_readings_is_no_stall(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     id = worker(store)
     queued(store, task="mail")
-    monkeypatch.setattr("rota.admin.stalls.time", type("Time", (), {"sleep": lambda _: claim(store, id, now=LATER)}))
+    monkeypatch.setattr(
+        "rota.admin.health.problems.stalls.time", type("Time", (), {"sleep": lambda _: claim(store, id, now=LATER)})
+    )
     assert stalls(store) == []
 
 
@@ -118,3 +120,15 @@ def test_an_explanation_names_a_stalled_worker_instead_of_blaming_full_slots(sto
     assert explanation(store, None, waiting, LATER).sentences[1:] == [stalled]
     store.pause("default", None, None, now=NOW)
     assert stalled not in explanation(store, None, waiting, LATER).sentences
+
+
+def test_a_full_queue_cap_is_named_and_is_no_stall(store: Store) -> None:
+    capped = worker(store, concurrency=6, queue_slots={"default": 1})
+    queued(store, task="mail"), claim(store, capped, 1)
+    waiting = queued(store, task="mail")
+    [job] = store.get([waiting])
+    assert (stalls(store), store.workers()[0].queue_slots) == ([], {"default": 1})
+    assert explanation(store, None, job, NOW).sentences[1:] == [
+        "Every slot that could run it is taken, by 1 job of mail (queue 'default').",
+        "To start it sooner, add workers or raise the queue's cap, which worker w1 has reached (--concurrency default=1).",
+    ]

@@ -133,8 +133,8 @@ def test_a_store_that_was_moved_to_can_be_moved_on(files: tuple[str, str], tmp_p
 MOVING = """
 import resource, sys
 from rota.admin.transfer import move
-from rota.stores.sql import transfer as sql_transfer
-from rota.stores.redis import transfer as redis_transfer
+from rota.stores.sql.transfer import store as sql_transfer
+from rota.stores.redis.transfer import store as redis_transfer
 
 sql_transfer._MAX_BATCH_CHARACTERS = redis_transfer._MAX_REPLY_BYTES = 1024 * 1024
 pages = []

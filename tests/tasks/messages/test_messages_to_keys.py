@@ -256,3 +256,11 @@ def test_a_backlog_is_handed_over_in_a_few_statements(app, monkeypatch):
     monkeypatch.setattr(envelopes, "_deliver", None)  # which takes several for each message
     app.drain()
     assert [job.status for job in app.jobs()] == ["succeeded"] * 20
+
+
+def test_a_purge_frees_the_ids_of_unread_messages(app):
+    session = declare(app, [])
+    session.post("event", 1, "a", args=("ada",)).cancel()
+    drain_through(app, seconds=1)
+    app.purge(cancelled=0)
+    assert session.post("event", 1, "a", args=("ada",)) is not None

@@ -4,6 +4,7 @@ import gc
 import subprocess
 import sys
 from functools import cache
+from types import ModuleType
 
 import pytest
 
@@ -99,3 +100,42 @@ def test_a_class_that_each_run_creates_anew_fails_the_job(memory):
     job.signal("go")
     memory.drain()
     assert (job.refresh().status, "creates its class" in job.reason) == ("failed", True)
+
+
+@pytest.mark.slow
+def test_an_isolated_job_is_replayed_in_the_process_that_has_the_class(tmp_path):
+    shop = SHOP.format(setup=LAZY_MODULE, caught="payments.Declined").replace("keep_result=True", "isolated=True")
+    (tmp_path / "shop.py").write_text(shop.replace("sys.argv[1]", "'sqlite:///jobs.db'").replace("app.drain()", ""))
+    (tmp_path / "sdk.py").write_text("class Declined(Exception): ...")
+    (tmp_path / "payments.py").write_text("def __getattr__(name):\n    return getattr(__import__('sdk'), name)")
+    code = "from shop import *; job = order.enqueue(); app.drain(); job.signal('go'); app.drain(); print(job.refresh().status)"
+    assert subprocess.check_output([sys.executable, "-c", code], cwd=tmp_path, text=True, timeout=60) == "succeeded\n"
+
+
+@pytest.mark.parametrize("is_lazy", [False, True])
+def test_a_cause_whose_class_is_gone_or_not_created_yet_ends_the_job(memory, monkeypatch, is_lazy):
+    sdk = ModuleType("gone_sdk")
+    sdk.Declined = declined = type("Declined", (Exception,), {"__module__": "gone_sdk"})
+    monkeypatch.setitem(sys.modules, "gone_sdk", sdk)
+
+    def charge() -> None:
+        raise RuntimeError("payment failed") from sdk.Declined()
+
+    @memory.task
+    def order() -> None:
+        try:
+            current_job().step("charge", charge)
+        except RuntimeError as error:
+            current_job().receive("go")
+            if not (is_lazy and isinstance(error.__cause__, sdk.Declined)):
+                raise
+
+    job = order.enqueue()
+    memory.drain()
+    del sdk.Declined
+    declined.__qualname__ = "Renamed"
+    if is_lazy:
+        vars(sdk)["__getattr__"] = lambda name: declined if name == "Declined" else None
+    job.signal("go")
+    memory.drain()
+    assert job.refresh().status == ("succeeded" if is_lazy else "failed")

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.admin.counts import DUE_STATES, due_counts, since_resume, unfinished_counts
 from rota.admin.failures import FailingJobs, read_failures, read_retrying
-from rota.admin.health.problems.dependencies import sequence_heads, stranded_among, stranded_followers, stuck_sequence
+from rota.admin.health.problems.dependencies import stranded_followers, stranded_jobs, stuck_sequences
 from rota.admin.health.problems.failures import MAX_EXAMINED, crashing_jobs, find_outages
 from rota.admin.health.problems.hangs import find_hangs
 from rota.admin.health.problems.kinds import Problem, ProblemKind
@@ -168,9 +168,8 @@ def check_jobs(
         # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
         stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
         found += growing_backlogs(store, [count for count in counts if count.queue not in stuck], current)
-    heads = [*sequence_heads(store, retried), *sequence_heads(store, _rows(store, failing.failed[:MAX_EXAMINED]))]
-    found += map(stuck_sequence, heads)
-    found += stranded_followers(stranded_among(store, cancelled))
+    found += stuck_sequences(store, retried)
+    found += stranded_followers(stranded_jobs(store, cancelled))
     return [problem for problem in found if problem.name not in ignore]
 
 

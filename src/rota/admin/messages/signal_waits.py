@@ -10,7 +10,8 @@ from msgspec import Struct
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import JobRow, State
-from rota.model.signal_waits import PartialWaits, SignalWait
+from rota.model.queries import Partial
+from rota.model.signal_waits import SignalWait
 from rota.rules.options import MAX_INT32
 from rota.rules.steps.names import SIGNAL, cancelled_waits, split_name
 from rota.stores.base import Store
@@ -99,7 +100,7 @@ def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
     if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_INT32:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_INT32}")
     check_signal_name(signal)
-    if signal is None and not isinstance(waits := extended(store).signal_waits(limit), PartialWaits):
+    if signal is None and not isinstance(waits := extended(store).signal_waits(limit), Partial):
         return waits
     return list(all_waits(store).where(signal=signal).waits[:limit])
 
@@ -107,7 +108,7 @@ def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
 def read_waits(store: Store) -> Waits:
     """Read the longest waits, at a bounded cost."""
     waits = extended(store).signal_waits(MAX_WAITS + 1)
-    return Waits(waits[:MAX_WAITS], len(waits) > MAX_WAITS or isinstance(waits, PartialWaits))
+    return Waits(waits[:MAX_WAITS], len(waits) > MAX_WAITS or isinstance(waits, Partial))
 
 
 def all_waits(store: Store) -> Waits:

@@ -17,6 +17,7 @@ from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
+from rota.model.queries import Partial
 
 _COLUMNS = (
     name_column("task"),
@@ -42,7 +43,8 @@ def tasks(ctx: click.Context, as_json: bool) -> None:
         return
     app = open_existing_app(ctx)
     jobs, pauses = _unfinished(app), app.paused_tasks()
-    retrying, names = Counter(job.task for job in read_retrying(app.store)), sorted({*jobs, *pauses})
+    read = read_retrying(app.store)
+    retrying, names, more = Counter(job.task for job in read), sorted({*jobs, *pauses}), "+" * isinstance(read, Partial)
     if as_json:
         records = [
             {"name": name, "jobs": jobs[name], "retrying": retrying[name], "paused": name in pauses}
@@ -57,7 +59,12 @@ def tasks(ctx: click.Context, as_json: bool) -> None:
         write_table(
             _COLUMNS,
             [
-                {"task": name, "unfinished": str(jobs[name]), "retrying": str(retrying[name]), "paused": paused.get(name, "-")}
+                {
+                    "task": name,
+                    "unfinished": str(jobs[name]),
+                    "retrying": f"{retrying[name]}{more}",
+                    "paused": paused.get(name, "-"),
+                }
                 for name in names
             ],
         )

@@ -160,7 +160,7 @@ def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
         "host": worker.host,
         "pid": str(worker.pid),
         "queues": _queues(worker),
-        "slots": str(worker.concurrency),
+        "slots": ", ".join([str(worker.concurrency), *(f"{queue}={own}" for queue, own in worker.queue_slots.items())]),
         "since": elapsed(worker.started_at, now),
         "lease": _lease_cell(worker, now),
         "version": worker.version,

@@ -51,6 +51,14 @@ def at_path(module: str, name: str) -> Any:
     return None
 
 
+def lazy_at_path(module: str, name: str) -> Any:
+    """Return the class that an imported module's `__getattr__` provides under this name, or `None`."""
+    with suppress(Exception):  # it may raise anything
+        found = vars(sys.modules[module])["__getattr__"](name)
+        return found if isinstance(found, type) else None
+    return None
+
+
 def namesakes(module: str, name: str, base: type, function: Callable[..., Any] | None = None) -> list[Any]:
     """Return the classes with this name, for one without a path. Of several, prefer those that the running code holds."""
     found = _with_name(module, name, base)

@@ -23,7 +23,16 @@ from msgspec import Struct
 from rota.codec.dates import Real
 from rota.codec.failures import MAX_MESSAGE_LENGTH, message_of
 from rota.codec.steps import http_errors
-from rota.codec.steps.error_classes import STAND_IN, Watched, at_path, can_be_imported, is_defined_in, namesakes, path_of
+from rota.codec.steps.error_classes import (
+    STAND_IN,
+    Watched,
+    at_path,
+    can_be_imported,
+    is_defined_in,
+    lazy_at_path,
+    namesakes,
+    path_of,
+)
 from rota.codec.steps.unsaved import Part, unsaved
 from rota.codec.text import clean
 from rota.errors import StepFailed
@@ -340,7 +349,7 @@ class _Restorer:
     def _find(self, saved: SavedError, position: int, part: Part) -> list[type]:
         module, name = saved.classes[position]
         problem = f"cannot be replayed, because its class {module}.{name}"
-        if position not in saved.pathless and (kind := at_path(module, name)) is not None:
+        if position not in saved.pathless and (kind := at_path(module, name) or lazy_at_path(module, name)) is not None:
             if not issubclass(kind, BaseException):
                 part.halt(f"{problem} is no longer an exception", by_deploy=True)
             return [kind]

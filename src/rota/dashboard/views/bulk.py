@@ -102,9 +102,8 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     jobs = replace(
         page.failing, failed=page.failing.failed if failed else [], retrying=page.failing.retrying if waiting else []
     )
-    found = jobs.groups(queue=search.queue, task=search.task)
-    groups = [each for each in found.groups if search.error_type in (None, each.error_type)]
-    return [each for each in groups if search.error_group in (None, each.id)], found.complete
+    found = jobs.groups(page.store, search, counts=page.all_counts)
+    return found.groups, found.complete
 
 
 def _awaiting(page: Page, jobs: list[JobRow]) -> set[str]:

@@ -8,10 +8,11 @@ from typing import Any
 
 from werkzeug.wrappers import Response
 
-from rota.admin import FailureGroup
+from rota.admin import FailureGroup, Search
 from rota.admin.health.problems.dependencies import stranded_jobs
 from rota.dashboard import forms
 from rota.dashboard.page import Page
+from rota.model.queries import Partial
 
 _ORDERS: dict[str, Callable[[FailureGroup], Any]] = {
     "name": attrgetter("task", "error_type", "message"),
@@ -25,8 +26,19 @@ _ORDERS: dict[str, Callable[[FailureGroup], Any]] = {
 def index(page: Page) -> Response:
     values = page.request.args
     queue, task = values.get("queue") or None, values.get("task") or None
-    failures = page.failures(queue, task)
+    opened = Search((), queue, task, error_type=values.get("error_type"), error_group=values.get("error_group") or None)
+    failures = page.failures(opened)
     groups, order = forms.sorted_rows(values, failures.groups, _ORDERS, "jobs")
-    stranded = [job for job in stranded_jobs(page.store) if queue in (None, job.queue) and task in (None, job.task)]
+    followers = stranded_jobs(page.store)
+    stranded = [job for job in followers if queue in (None, job.queue) and task in (None, job.task)]
     scope = {"queue": queue, "task": task}
-    return page.render("failures.html", failures=failures, groups=groups, order=order, scope=scope, stranded=stranded)
+    return page.render(
+        "failures.html",
+        failures=failures,
+        groups=groups,
+        order=order,
+        scope=scope,
+        opened={"error_type": opened.error_type, "error_group": opened.error_group},
+        stranded=stranded,
+        more_stranded=isinstance(followers, Partial),
+    )

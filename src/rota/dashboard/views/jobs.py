@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+from collections import Counter
 from collections.abc import Iterable, Mapping
 
 from werkzeug.utils import redirect
@@ -11,18 +13,23 @@ from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
 from rota.admin.messages.signal_waits import Waits, read_waits
-from rota.admin.search import is_retrying
+from rota.admin.search import count_by_state, is_retrying
 from rota.dashboard import forms
 from rota.dashboard.graph import progress_of
 from rota.dashboard.page import Page
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, State, Transition
+from rota.model import TRANSITIONS, JobRow, State, Transition
+from rota.rules.search import term_for
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
 
 PAGE_SIZE = 50
 SEARCH_SECONDS = 0.12
 """How long a request that continues a search or a count keeps starting new steps."""
+_COUNT_SECONDS = 2.0
+"""How long a search's jobs are counted by state, unless the user asks for all."""
+_LIVE_SECONDS = 0.2
+"""The longest count that a page repeats to stay up to date."""
 ACTIONS = (Transition.RETRY, Transition.EDIT, Transition.CANCEL, Transition.DELETE)
 _SUMMED = {"state", "queue", "task", "signal"}
 
@@ -47,13 +54,17 @@ def index(page: Page) -> Response:
     found, oldest_first = SearchPage([], 0, None), values.get("order") == "asc"
     if problem is None and any(totals[state] for state in states):  # otherwise the search could only use up its budget
         found = continue_search(page, search, before, oldest_first=oldest_first)
-    waiting = [job.id for job in found.jobs if job.attempt and not job.state.final]
+    is_first_page = before is None if "scanned" not in values else "first" in values
+    shown, is_counted, began = totals if filters.keys() <= {"state", "queue", "task"} else None, True, monotonic()
+    if "q" in filters and problem is None and not found.truncated:
+        shown, is_counted = _matches_by_state(page, filters, found.jobs if is_first_page and found.before is None else None)
+    waiting = [job.id for job in found.jobs if job.reason is not None and not job.state.final]
     types = extended(page.store).error_types(waiting) if waiting else {}
     busiest = sorted(page.all_counts, key=lambda count: -count.jobs)
     return page.render(
         "jobs.html",
         # A refresh would start a search of several steps again.
-        live=problem is None and not found.truncated and "scanned" not in values,
+        live=problem is None and not found.truncated and "scanned" not in values and monotonic() - began < _LIVE_SECONDS,
         status=200 if problem is None else 400,
         problem=problem,
         filters=filters,
@@ -65,17 +76,32 @@ def index(page: Page) -> Response:
         # The summary knows only the queue, the task and the signal.
         signals=waits.where(signal=search.signal).summary() if search.by_signal and filters.keys() <= _SUMMED else None,
         searchable=sum(count.jobs for count in page.all_counts if count.state in states),
-        is_first_page=before is None if "scanned" not in values else "first" in values,
+        is_first_page=is_first_page,
         oldest_first=oldest_first,
         states=list(State),
-        # Counts by state know only the queue and the task.
-        totals=totals if filters.keys() <= {"state", "queue", "task"} else None,
+        totals=shown,
+        is_counted=is_counted,
         queues=sorted({count.queue for count in busiest} | ({filters["queue"]} if "queue" in filters else set())),
         tasks=sorted(page.task_names(count.task for count in busiest) | ({filters["task"]} if "task" in filters else set())),
         # A retry does not end a wait for a signal.
         actions=[action for action in actions_for(states) if not (search.by_signal and action is Transition.RETRY)],
         progress_of=progress_of,
+        term_for=term_for,
     )
+
+
+def _matches_by_state(page: Page, filters: Mapping[str, str], every: list[JobRow] | None) -> tuple[Counter[str], bool]:
+    """Count a search's jobs in each state, and say whether those are all. `every` has all that match, if the page has."""
+    if every is not None and "state" not in filters:
+        counts, is_counted = Counter[str](job.state for job in every), True
+    else:
+        search = forms.search_of({name: value for name, value in filters.items() if name != "state"})
+        seconds = math.inf if "count" in page.request.args else _COUNT_SECONDS
+        counts, is_counted = count_by_state(
+            previews(page.store), search, seconds, now=page.app.now(), redactor=page.site.redactor
+        )
+    counts[""] = counts.total()
+    return counts, is_counted
 
 
 def searched_id(filters: Mapping[str, str]) -> str | None:

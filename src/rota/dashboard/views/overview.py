@@ -12,6 +12,7 @@ from rota.admin.health import check
 from rota.admin.health.problems.kinds import HANGS, Severity, most_severe_first
 from rota.admin.messages.signal_waits import Waits, read_waits
 from rota.admin.queues import active_pauses
+from rota.admin.search import Search
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.page import Page
 from rota.dashboard.views.queues import queue_rows, task_backlogs
@@ -54,7 +55,7 @@ def show(page: Page) -> Response:
         all_problems={severity: len(alike) for severity, alike in by_severity.items()},
         states=page.totals(queue, task),
         paused=_paused_jobs(page, queue, task),
-        groups=page.failures(queue, task).groups[:_MAX_GROUPS] if queue or task else [],
+        groups=page.failures(Search((), queue, task)).groups[:_MAX_GROUPS] if queue or task else [],
         activity=None if series is None else series.total,
         charts=[] if series is None else history_charts(series, page.now, of_task=task is not None),
         queues=sorted(queues, key=lambda row: -row.waiting)[:_MAX_QUEUES],

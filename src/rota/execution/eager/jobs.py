@@ -97,7 +97,7 @@ class EagerJobClient:
     def waiter(self, id: str) -> Waiter:
         return Waiter()
 
-    def check_may_block(self, job: JobRow) -> None: ...
+    def check_may_block(self, id: str) -> None: ...
 
     def link_store(self) -> EagerWorkflows:
         return self._app.eager_workflows

@@ -274,13 +274,17 @@ def _perform(
         return
     send("started", job.id, None)
     pid = os.getpid()
-    attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
-    if others:
-        attempt.lead(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
-    if log_mode != "off":
-        attempt.use_log(_ForwardingLog(log_mode, job.id, send))
+    if (job_log := None if log_mode == "off" else _ForwardingLog(log_mode, job.id, send)) is not None:
         stack.enter_context(capturing_prints())
-    outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
+    while True:
+        attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
+        if others:
+            attempt.lead(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
+        if job_log is not None:
+            attempt.use_log(job_log)
+        outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
+        if not attempt.wants_replay or attempt.stop is not None or os.getpid() != pid:
+            break
     _running = None
     if os.getpid() != pid:
         exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))

@@ -20,6 +20,7 @@ from weakref import WeakSet
 
 from msgspec.structs import asdict, replace
 
+from rota._utils.exceptions import causes
 from rota._utils.loops import running_loop
 from rota.codec.steps.errors import encode_error, save_error
 from rota.execution.steps.journal import Journal
@@ -211,7 +212,7 @@ class Errors:
 
     def _save(self, error: _Error) -> None:
         for handled in causes(sys.exception()):  # the replay of a timeout need not wait for it
-            if error.saved.cancelled and isinstance(handled, TimeoutError) and handled.__cause__ is error.error:
+            if error.saved.cancelled and issubclass(type(handled), TimeoutError) and handled.__cause__ is error.error:
                 error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         self._open.remove(error)
         self._caught.append(error)
@@ -225,16 +226,5 @@ def failed_try(error: BaseException) -> FailedTry:
     return FailedTry(**asdict(save_error(error)))
 
 
-def causes(error: BaseException | None) -> Iterator[BaseException]:
-    """Yield an exception, those that led to it, and the members of groups."""
-    seen: set[int] = set()
-    left = [error]
-    while left:
-        if (each := left.pop()) is not None and id(each) not in seen:
-            seen.add(id(each))
-            yield each
-            left += [each.__cause__, each.__context__, *(each.exceptions if isinstance(each, BaseExceptionGroup) else ())]
-
-
 def is_cancellation(error: BaseException) -> bool:
-    return (asyncio := sys.modules.get("asyncio")) is not None and isinstance(error, asyncio.CancelledError)
+    return (asyncio := sys.modules.get("asyncio")) is not None and issubclass(type(error), asyncio.CancelledError)

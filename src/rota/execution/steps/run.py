@@ -189,6 +189,8 @@ class Run:
         """The error of each step that waits for its next attempt, and whether this run has caused it."""
         self.watched: list[Watched] = []
         """The classes of replayed errors that an `except` clause may yet create."""
+        self.wants_replay = False
+        """Whether it was ended because one of those has appeared. Only this process is known to have that class."""
         self.codecs: dict[object, Signature] = {}
         """By step function. Reading its annotation costs more than replaying the step."""
         self._began = monotonic()
@@ -325,7 +327,8 @@ class Run:
             return
         self.watched, key = [], (self.job.id, new.module, new.name)
         error: Any = Suspend(0, f"is replayed, now that the class {new.name} of a saved error exists", rolls_back=True)
-        if key in _replayed_for:
+        self.wants_replay = key not in _replayed_for
+        if not self.wants_replay:
             error = Abandon(
                 f"a saved error cannot be replayed, because each run of the task creates its class {new.module}.{new.name} "
                 "anew: create the client or class once, outside the task, or catch the error inside the step's function"

@@ -15,6 +15,7 @@ from typing import Any, NoReturn, TypeVar
 from msgspec.structs import replace
 
 from rota._utils.clock import Duration, monotonic
+from rota._utils.exceptions import causes
 from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, run_to_end, sleep
 from rota.codec import Signature
@@ -25,7 +26,7 @@ from rota.execution.steps.arguments import Arguments
 from rota.execution.steps.attempts import StepAttempts
 from rota.execution.steps.branches import Branches
 from rota.execution.steps.continuation import Continuations
-from rota.execution.steps.errors import CANCELLED, Errors, causes, failed_try, is_cancellation
+from rota.execution.steps.errors import CANCELLED, Errors, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import warn_of_open_steps, warn_of_taken, warn_of_unread

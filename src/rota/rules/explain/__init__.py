@@ -109,10 +109,12 @@ def explain(
     and `alone` that its running attempt may need a worker to itself. `cause` is the job whose end led to its cancellation.
     """
     if seal is None:
+        is_capped = load is not None and len(load.capped) == len(load.workers)
+        is_stuck = locked or is_capped or _all_stalled(job, now, workers, stalls)
         text = [
             *_dependencies(job, wait),
             _batch(job, items),
-            *_sentences(job, now, workers, room, holders, ahead, pause, locked or _all_stalled(job, now, workers, stalls)),
+            *_sentences(job, now, workers, room, holders, ahead, pause, is_stuck),
             "" if cause is None else f"To run it after that job, use rota jobs retry {cause} --followers.",
             *([] if load is None else occupancy_sentences(load, now)),
             _call(job, call),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter
 from collections.abc import Container, Sequence
 from shlex import quote
@@ -33,9 +34,15 @@ class Occupancy(Struct, frozen=True):
 
     @property
     def full(self) -> bool:
-        """Whether none of the workers has a free slot."""
-        taken = Counter(job.worker for job in self.running)
-        return all(taken[worker.id] >= worker.concurrency for worker in self.workers)
+        """Whether none of the workers has a free slot for the queue."""
+        taken, capped = Counter(job.worker for job in self.running), self.capped
+        return all(taken[worker.id] >= worker.concurrency or worker in capped for worker in self.workers)
+
+    @property
+    def capped(self) -> list[WorkerRow]:
+        """The workers on which the queue has all the slots that it may take."""
+        taken = Counter(job.worker for job in self.running if job.queue == self.queue)
+        return [each for each in self.workers if taken[each.id] >= each.queue_slots.get(self.queue, math.inf)]
 
     @property
     def other_queues(self) -> list[str]:
@@ -66,6 +73,8 @@ def occupancy(
         if slots.get(job.worker):  # a worker's further jobs are prefetched
             slots[job.worker] -= 1
             started.append(job)
+    capped = {each.id for each in Occupancy(queue, workers, started).capped}
+    started = [job for job in started if job.queue == queue or job.worker not in capped]  # the others are not in its way
     rivals = [
         count
         for count in counts
@@ -73,7 +82,7 @@ def occupancy(
         and count.queue != queue
         and count.oldest < due
         and not is_paused(count, paused)
-        and any(worker.serves(count.queue) and count.task in worker.tasks for worker in workers)
+        and any(each.serves(count.queue) and count.task in each.tasks for each in workers if each.id not in capped)
     ]
     return Occupancy(queue, workers, started, sorted(rivals, key=lambda each: -each.jobs))
 
@@ -101,6 +110,9 @@ def occupants(load: Occupancy) -> str:
 
 
 def remedy(load: Occupancy) -> str:
+    if capped := load.capped:
+        cap = quote(f"{load.queue}={capped[0].queue_slots[load.queue]}")
+        return f"add workers or raise the queue's cap, which worker {capped[0].name} has reached (--concurrency {cap})"
     if not (others := load.other_queues):
         return "add workers or raise --concurrency"
     # A worker that is given weights serves only the queues that they name.

@@ -84,6 +84,10 @@ class DependencyOperations(WorkflowStore, Protocol):
         """Return the failed job that the other jobs of this sequence wait for, if there is one."""
         ...
 
+    def blocking_halted(self, limit: int) -> list[str]:
+        """Return the ids of up to `limit` halted jobs whose sequence has unfinished ones, oldest first."""
+        ...
+
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         """Return how a job with followers had ended when it was last pruned, deleted or retried."""
         ...

@@ -18,7 +18,7 @@ LAST_RELEASE = Gate(schema=37, layout=8)
 """0.4.0, whose workers are the oldest that may run beside these.
 
 SQL raises it in a migration, and Redis when a worker meets an older one.
-The gates below therefore matter only to Redis, to custom stores, and to SQL tables that 0.4.0 migrated last.
+The gates below therefore matter only to Redis and to custom stores.
 """
 EXPIRY = Gate(schema=14, layout=2)
 AT_MOST_ONCE = Gate(schema=17, layout=4)

@@ -64,7 +64,7 @@ class MessageOperations(SignalStore, Protocol):
     def signal_waits(self, limit: int) -> list[SignalWait]:
         """Return up to `limit` waits of scheduled jobs for signals that have not come, the longest first.
 
-        A store that examines only some scheduled jobs returns `PartialWaits`, and examines at least `limit` of them.
+        A store that examines only some scheduled jobs returns a `Partial`, and examines at least `limit` of them.
         """
         ...
 

@@ -7,7 +7,7 @@ from typing import Protocol
 
 from rota._utils.clock import Micros
 from rota.model import AttemptRow, Count, Filter, JobRow, Link, State
-from rota.model.queries import FailedJob, UnfinishedCount
+from rota.model.queries import FailedJob, ScanStep, TextFilter, UnfinishedCount
 
 PREVIEW_LENGTH = 2_000
 """The characters of a large value that a listing reads."""
@@ -55,7 +55,17 @@ class SearchOperations(Protocol):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job has a reason or a used attempt."""
+        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job or its step has used an attempt."""
+        ...
+
+    def scan_text(
+        self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[ScanStep]:
+        """Like `scan_from`, but leave out most jobs that fail `text`, and none that passes it."""
+        ...
+
+    def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+        """Like `scan_text`, for the jobs whose context has this `rota.model.context_facts.OWNER`."""
         ...
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
@@ -72,8 +82,12 @@ class SearchOperations(Protocol):
         A job that was snoozed with a `failure` counts too.
 
         Reads no finished job. A store without an index for them may examine only the `limit` scheduled jobs that are due first,
-        and as many that are due already.
+        and as many that are due already. If that leaves out any, it returns a `Partial`.
         """
+        ...
+
+    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
+        """Return up to `each` of the `failures`, or of the `retrying` jobs, of each task, however many others are newer."""
         ...
 
     def preview_reader(self) -> Reader:

@@ -367,6 +367,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "retentions": as_json(worker.retentions) if worker.retentions else None,
         "takes_requests": worker.takes_requests,
         "quiet": worker.quiet,
+        "queue_slots": as_json(worker.queue_slots) if worker.queue_slots else None,
         "now": now,
     }
 
@@ -385,6 +386,7 @@ def worker(row: Row) -> WorkerRow:
     fields[16] = msgspec.json.decode(row[16] or "{}")
     fields[18] = msgspec.json.decode(row[18] or "{}", type=dict[str, dict[State, Micros]])
     fields[19], fields[21] = bool(row[19]), bool(row[21])
+    fields[22] = msgspec.json.decode(row[22] or "{}")
     return WorkerRow(*fields)
 
 

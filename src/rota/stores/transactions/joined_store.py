@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
@@ -26,6 +25,9 @@ from rota.stores.sqlite.database import run_call
 from rota.stores.sqlite.queries import Cursor
 from rota.stores.transactions import achecked_dialect, any_adapter, checked_dialect
 from rota.stores.transactions.adapter import Activity, TwoWayAdapter
+
+if TYPE_CHECKING:
+    import asyncio
 
 T = TypeVar("T")
 
@@ -48,7 +50,7 @@ def store_for_changes(
     elif loop is None or loop is running_loop():
         raise CannotJoin("a blocking call cannot use an async connection: await the async variant, such as acancel")
     else:
-        asyncio.run_coroutine_threadsafe(achecked_dialect(store, adapter), loop).result()
+        _run_on(loop, achecked_dialect(store, adapter))
     if not isinstance(store, SqlStore):
         raise NotSupported(f"the store {store.url} cannot change jobs in your transaction")
     view = _ChangingStore(store, lambda: connection, loop)
@@ -227,7 +229,7 @@ class _JoinedDatabase:
 
     def _on_loop(self, call: Callable[[], Coroutine[Any, Any, T]]) -> T:
         assert self._loop is not None
-        return asyncio.run_coroutine_threadsafe(call(), self._loop).result()
+        return _run_on(self._loop, call())
 
     def _is_async(self) -> bool:
         connection = self._connection()
@@ -267,3 +269,9 @@ def _is_async(adapter: object) -> bool:
 
 def _one(query: str, params: Params) -> Steps[list[Row]]:
     return (yield query, params)
+
+
+def _run_on(loop: asyncio.AbstractEventLoop, call: Coroutine[Any, Any, T]) -> T:
+    import asyncio  # a worker imports this module, and may have no async task
+
+    return asyncio.run_coroutine_threadsafe(call, loop).result()

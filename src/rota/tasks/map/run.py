@@ -9,6 +9,7 @@ from collections.abc import AsyncGenerator, Generator, Iterator, Mapping, Sequen
 from contextlib import closing
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
+from itertools import islice
 from typing import Any
 
 from rota._utils.clock import SECOND, monotonic, to_duration
@@ -172,6 +173,8 @@ class Map:
                 self._send()
                 time.sleep(self._pace.until_poll())
                 self._poll()
+                for job in islice(self._sender.sent.values(), 1):
+                    job._client.check_may_block(job.id)
                 yield from self._ready()
 
     async def apairs(self) -> AsyncGenerator[Pair, None]:

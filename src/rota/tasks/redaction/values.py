@@ -17,6 +17,7 @@ from rota.codec.pending import readable_payload
 from rota.codec.previews import OPEN, Cut, closed
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
+from rota.model.context_facts import METADATA
 from rota.rules.explain import Explanation
 from rota.rules.limits import Declared
 from rota.rules.search import Hidden
@@ -33,6 +34,7 @@ TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
 _NOT_SHOWN = Hidden("[not shown]")
 _MAX_DEPTH = 50
+_TRACE_FIELDS = ("traceparent", "tracestate", "baggage")
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
 _ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
@@ -108,6 +110,15 @@ class Redactor:
             return []
         names, rest = self._parameters(task)
         return [*(name for name in names if name not in arguments), *[rest] * len(unnamed)][: len(unnamed)]
+
+    def tags(self, job: JobRow) -> dict[str, str]:
+        """Return a job's metadata without its secrets and the fields of tracing."""
+        tags = METADATA.read(job.context) or {}
+        return {name: value for name, value in tags.items() if name not in _TRACE_FIELDS and not self.is_secret(name, value)}
+
+    def parameter_names(self) -> set[str]:
+        """Return all that `positional_names` may return."""
+        return {name for task in self._tasks for names, rest in [self._parameters(task)] for name in (*names, rest)}
 
     def step(self, name: str, text: str) -> Any:
         """Return a step's redacted value. Its name counts as its key."""

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import Counter
 from itertools import product
+from typing import Any
 
 from rota._utils.clock import SECOND
 from rota.model import Again, Completion, Failed, Failure, Filter, State, Succeeded, Transition
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.context_facts import OWNER
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, TextFilter, UnfinishedCount
 from rota.rules.limits import Limit
 from rota.stores.base import Store
 from rota.testing.contract.helpers import (
@@ -113,6 +115,46 @@ class Scanning:
             FailedJob(each.id, each.task, "default", NOW, "OSError", "down") for each in (due, later)
         ]
         assert [id for id, matches in scanner.scan_from(Filter(), None, attempted=True) if matches] == [due.id, later.id]
+
+    def test_a_text_scan_keeps_every_job_that_has_the_text(self, store: Store) -> None:
+        scanner, worker = having(store, "scan_text"), join(store)
+        by_type, by_reason = running(store, worker), running(store, worker)
+        finish(store, worker, by_type, Failed(Failure("TinyError", "down")))
+        finish(store, worker, by_reason, Again(Failure("OSError", "x" * 2_000 + "TİNY"), wait=MINUTE))
+        having_it: list[dict[str, Any]] = [{name: "a.tiny"} for name in ("task", "queue", "key", "sequence")]
+        having_it += [{"args": f'["{"x" * 2_000}tiny"]'}, {"context": '{"a":"tINy"}'}, {"args": '["\\u0074iny"]'}]
+        wanted = [by_type.id, by_reason.id, *(queued(store, **each) for each in having_it)]
+        put(store, *(new(args='["tin y"]') for _ in range(1_100)))
+        text = TextFilter((("tT", "iIİ", "nN", "yY"),))
+        for oldest_first in (False, True):
+            steps = list(scanner.scan_text(Filter(), text, None, oldest_first=oldest_first))
+            assert [id for step in steps for id in step.ids] == sorted(wanted, reverse=not oldest_first)
+            assert sum(step.examined for step in steps) == 1_109
+        assert [id for step in scanner.scan_text(Filter((State.FAILED,)), text, None) for id in step.ids] == [by_type.id]
+        assert [id for step in scanner.scan_text(Filter(), text, wanted[1]) for id in step.ids] == wanted[:1]
+
+    def test_an_owner_scan_finds_only_that_users_jobs(self, store: Store) -> None:
+        scanner, worker = having(store, "scan_owned"), join(store)
+        nested = OWNER.add('{"a":{"rota.user":"bo"}}', "ada")
+        own = [job_in(store, state, worker, context=nested).id for state in (State.FAILED, State.SUCCEEDED, State.QUEUED)]
+        for context in (OWNER.add(None, "adam"), OWNER.add(None, "x" * 5_000), '"rota.user" is no JSON', None):
+            queued(store, context=context)
+        for which, before, wanted in (
+            (Filter(), None, own),
+            (Filter(), own[1], own[:1]),
+            (Filter((State.FAILED,)), None, own[:1]),
+        ):
+            assert [id for step in scanner.scan_owned(which, "ada", before) for id in step.ids] == wanted[::-1]
+
+    def test_each_task_has_a_share_of_the_failures(self, store: Store) -> None:
+        scanner, worker, broken = having(store, "failures_of"), join(store), Failure("OSError", "down")
+        for retrying, outcome in ((False, Failed(broken)), (True, Again(broken, wait=MINUTE))):
+            jobs = [running(store, worker, task=task) for task in "abbbc"]
+            for later, each in enumerate(jobs):
+                store.finish(worker, [Completion(each.id, each.claim, outcome)], now=NOW + later)
+            found = scanner.failures_of(["a", "b"], None, 2, retrying=retrying)
+            assert [each.id for each in found] == [jobs[3].id, jobs[2].id, jobs[0].id]
+            assert scanner.failures_of(["a"], "mail", 2, retrying=retrying) == []
 
     def test_only_a_job_that_did_not_succeed_gets_other_arguments(self, store: Store) -> None:
         editor, worker, long = having(store, "set_arguments"), join(store), f'{{"text":"{"x" * 2_000}"}}'

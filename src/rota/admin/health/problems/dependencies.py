@@ -5,11 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from rota.admin.dependencies.followers import find_stranded
 from rota.admin.health.problems.failures import MAX_EXAMINED
 from rota.admin.health.problems.kinds import MAX_ONE_BY_ONE, MAX_TRENDS, Problem, ProblemKind, Severity
+from rota.admin.search import Search, search_jobs
 from rota.codec.text import one_line
 from rota.model import JobRow, State
+from rota.model.queries import Partial
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
@@ -38,6 +42,7 @@ def stuck_sequence(head: JobRow) -> Problem:
 def stranded_followers(jobs: Sequence[JobRow]) -> list[Problem]:
     """Report, by task, the followers whose parent has been retried without them."""
     advice = "although their parents were retried: revive them with rota jobs retry --stranded, or delete them"
+    advice += "; there may be more than were counted" if isinstance(jobs, Partial) else ""
     return [
         Problem(
             ProblemKind.STRANDED, f"jobs of {task} are still cancelled, {advice}", number, task=task, severity=Severity.WARNING
@@ -46,17 +51,32 @@ def stranded_followers(jobs: Sequence[JobRow]) -> list[Problem]:
     ]
 
 
-def stranded_jobs(store: Store) -> list[JobRow]:
-    """Return those of the 500 jobs that were cancelled last whose parent has been retried since."""
-    return stranded_among(store, previews(store).latest(State.CANCELLED, MAX_EXAMINED))
+def stranded_jobs(store: Store, cancelled: list[JobRow] | None = None) -> list[JobRow]:
+    """Return the cancelled jobs whose parent has been retried since, given those that were `cancelled` last.
 
-
-def stranded_among(store: Store, cancelled: list[JobRow]) -> list[JobRow]:
+    If there may be more, the list is a `Partial`.
+    """
+    cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED) if cancelled is None else cancelled
     stranded = set(find_stranded(store, cancelled))
-    return [job for job in cancelled if job.id in stranded]
+    jobs = [job for job in cancelled if job.id in stranded]
+    if len(cancelled) < MAX_EXAMINED:
+        return jobs
+    older = search_jobs(previews(store), Search(stranded=True), limit=MAX_EXAMINED)
+    jobs += (job for job in older.jobs if job.id not in stranded)
+    return jobs if older.before is None else Partial(jobs)
 
 
-def sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
+def stuck_sequences(store: Store, retrying: Sequence[JobRow]) -> list[Problem]:
+    """Report the sequences that wait for a halted job, or for one of these."""
+    ids = extended(store).blocking_halted(MAX_ONE_BY_ONE + 1)
+    halted = previews(store).get(ids[:MAX_ONE_BY_ONE]) if ids else []
+    found = [stuck_sequence(head) for jobs in (retrying, halted) for head in _sequence_heads(store, jobs)]
+    if found and len(ids) > MAX_ONE_BY_ONE:
+        found[-1] = replace(found[-1], text=f"{found[-1].text}; more sequences are halted than the {MAX_ONE_BY_ONE} listed")
+    return found
+
+
+def _sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
     """Return those of these jobs for which the next job of their sequence waits."""
     return [
         job

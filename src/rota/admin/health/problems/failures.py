@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterable, Mapping, Sequence
+from heapq import nlargest
 from itertools import islice
 from math import sqrt
 from shlex import quote
@@ -20,7 +21,7 @@ from rota.admin.health.problems.kinds import MAX_ONE_BY_ONE, RECENT, Problem, Pr
 from rota.codec.text import one_line
 from rota.model import Activity, JobRow, State
 from rota.model.context_facts import SCHEDULE
-from rota.model.queries import FailedJob
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial
 from rota.rules.error_groups import public_name
 from rota.rules.explain.occupancy import TaskTraits
 from rota.rules.history.rollup import HOUR, MINUTE, OTHER, RETENTION, floor
@@ -54,6 +55,7 @@ RETRY = "rota.signals.Retry"
 
 MAX_EXAMINED = 500
 """The most finished jobs of one state that are examined."""
+_MAX_SAMPLES = 10
 _MAX_USUAL = 10
 """The most tasks whose usual rates are read. The others count as tasks that never fail."""
 _NONE = Activity()
@@ -248,7 +250,10 @@ def find_outages(
         for each in streak.failures
         if each.id not in listed
     }
-    failed = _by_task(sorted([*failing.failed, *pruned.values()], key=lambda job: -job.failed_at))
+    older = _still_kept(store, pruned.values()) if isinstance(failing.failed, Partial) else []
+    for job in older:
+        del pruned[job.id]
+    failed = _by_task(sorted([*failing.failed, *older, *pruned.values()], key=lambda job: -job.failed_at))
     troubles = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
     troubles += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
     expired = {task for task, _ in troubles}
@@ -292,6 +297,13 @@ def find_outages(
     found = filter(None, (failing_task(each, usual.get(each.task, Usual()), now) for each in tasks))
     since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
     return sorted(found, key=lambda each: -each.jobs) + expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
+
+
+def _still_kept(store: Store, jobs: Iterable[FailedJob]) -> list[FailedJob]:
+    """Return, with their messages, those of each task's last failures that newer ones have only hidden."""
+    last = {job.id: job for each in _by_task(jobs).values() for job in nlargest(_MAX_SAMPLES, each, lambda job: job.failed_at)}
+    rows = previews(store).get(list(last)) if last else []
+    return [replace(last[row.id], error=(row.reason or "")[:MAX_ERROR_LENGTH]) for row in rows if row.state is State.FAILED]
 
 
 def _by_task(jobs: Iterable[FailedJob]) -> dict[str, list[FailedJob]]:

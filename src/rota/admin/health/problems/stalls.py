@@ -6,6 +6,8 @@ import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
+from msgspec.structs import replace
+
 from rota._utils.clock import SECOND, Micros
 from rota.admin.batches import running_jobs
 from rota.admin.counts import since_resume, unfinished_counts
@@ -43,17 +45,25 @@ def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[Worker
     """Narrow down the workers, with the cheapest reads first."""
     if not suspects(overdue := overdue_counts(counts, now), workers, {}, now):
         return []
-    running = Counter[str]()
+    running, in_queue = Counter[str](), Counter[tuple[str, str]]()
     for row in store.unfinished():
         if row.worker is not None:
             running[row.worker] += row.jobs
+            in_queue[row.worker, row.queue] += row.jobs
     slots = running_jobs(store).slots(running) if any(jobs > 1 for jobs in running.values()) else running
     if not suspects(overdue, workers, slots, now):
         return []
     found = suspects(_claimable(store, overdue, now), workers, slots, now)
-    found = [stall for stall in found if not _is_at_work(store, stall.worker.id, running[stall.worker.id], now)]
+    found = [replace(stall, waiting=_below_cap(stall, in_queue)) for stall in found]
+    found = [each for each in found if each.waiting and not _is_at_work(store, each.worker.id, running[each.worker.id], now)]
     finishing = {row.worker for row in store.flow(STALLED_AFTER, now)} if found else set()
     return [stall for stall in found if stall.worker.id not in finishing]
+
+
+def _below_cap(stall: Stall, running: Counter[tuple[str, str]]) -> list[Count]:
+    """Leave out the queues that have all the slots that the worker gives them. `running` is by worker and queue."""
+    full = {queue for queue, slots in stall.worker.queue_slots.items() if running[stall.worker.id, queue] >= slots}
+    return [count for count in stall.waiting if count.queue not in full]
 
 
 def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Count]:

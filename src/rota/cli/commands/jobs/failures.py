@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from rota._utils.formats import plural
-from rota.admin.failures import FailureGroup, groups_among
+from rota.admin.failures import FailureGroup, folds, groups_among
 from rota.admin.search import all_matches
 from rota.cli.commands.jobs.filters import filter_options, given_filters, search_of
 from rota.cli.loader.options import app_or_url_options, open_existing_app
@@ -33,13 +33,15 @@ _MAX_SUMMED = 10
 
 @click.command(short_help="Count the failed and retrying jobs by error.")
 @filter_options
+@click.option("--all-messages", "every_message", is_flag=True, help="List the rarer messages one by one.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 @app_or_url_options
 @click.pass_context
-def failures(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
+def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any) -> None:
     """Count the jobs whose last attempt failed, by task and error, the largest group first.
 
-    Messages that differ only in their numbers and ids are one group. Pass its id to --error-group to list or change its jobs.
+    Messages that differ only in their numbers, ids and paths are one group. Pass its id to --error-group to list or change
+    its jobs. If one task raises one type of exception with many messages, the rarer ones share a row.
 
     \b
     Examples:
@@ -47,12 +49,15 @@ def failures(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
       rota jobs failures --task shop.tasks.charge --json
     """
     search, app = search_of(given_filters(ctx) | {"failing": True}), open_existing_app(ctx)
-    groups = groups_among(app.store, all_matches(previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks)))
+    rows = all_matches(previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks))
+    groups = groups_among(app.store, rows, fold=folds(search) and not every_message)
     if as_json:
-        names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id")
+        names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id", "messages")
         write_json({"failures": [{name: getattr(group, name) for name in names} for group in groups]})
     elif groups:
         write_table(_COLUMNS, [_cells(group) for group in groups])
+        if any(group.messages > 1 for group in groups):
+            echo("to list the other messages, add --all-messages")
     else:
         echo("no matching job has failed")
 
@@ -67,7 +72,7 @@ def print_errors(groups: Sequence[FailureGroup]) -> None:
 
 def _cells(group: FailureGroup) -> dict[str, Any]:
     counts = {"failed": str(group.jobs - group.retrying), "retrying": str(group.retrying)}
-    return {"group": group.id, "task": group.task, "error": _error(group)} | counts
+    return {"group": group.id if group.messages == 1 else "-", "task": group.task, "error": _error(group)} | counts
 
 
 def _error(group: FailureGroup) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from itertools import islice
 from typing import Any
@@ -144,15 +145,18 @@ def jobs(
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
         echo(styled(f"there may be more: add --before {next_id}", dim=True))
+    elif filters["search"] and before is None and screen_width() is not None:
+        counts = Counter(row.state for row in rows)
+        echo(styled(", ".join(f"{counts[state]:,} {state}" for state in State if counts[state]), dim=True))
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
     now, redactor = current_time(app), Redactor(app.tasks)
     waits = read_waits(app.store).by_job() if any(row.listening for row in rows) else {}
-    write_table(_COLUMNS, [_cells(redactor.job(row), now, waits.get(row.id, [])) for row in rows])
+    write_table(_COLUMNS, [_cells(redactor.job(row), now, waits.get(row.id, []), redactor.tags(row)) for row in rows])
 
 
-def _cells(row: JobRow, now: Micros, waits: list[SignalWait]) -> dict[str, Cell | str]:
+def _cells(row: JobRow, now: Micros, waits: list[SignalWait], tags: dict[str, str]) -> dict[str, Cell | str]:
     awaited = waits and f"has waited {elapsed(waits[0].since, now)} for {', '.join(repr(wait.signal) for wait in waits)}: "
     return {
         "id": short_id(row.id),
@@ -161,7 +165,7 @@ def _cells(row: JobRow, now: Micros, waits: list[SignalWait]) -> dict[str, Cell 
         "queue": row.queue,
         "attempt": f"{row.attempt}/{row.max_attempts}",
         "when": job_timing(row, now),
-        "what": (awaited or "") + _details(row),
+        "what": "".join(f"[{name}={value}] " for name, value in tags.items()) + (awaited or "") + _details(row),
     }
 
 
@@ -434,7 +438,8 @@ def _worker_label(worker: str, names: Mapping[str, str]) -> str:
 
 def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
     by = f", worker {_worker_label(row.worker, names)}" if row.worker else ""
-    outcome = _OUTCOMES.get(row.outcome, row.outcome)
+    is_step_retry = row.outcome == "snoozed" and row.failure is not None
+    outcome = "a step failed, and will be retried" if is_step_retry else _OUTCOMES.get(row.outcome, row.outcome)
     echo(
         f"\nattempt {row.attempt}: {outcome}, after {format_duration(row.took / SECOND)}, at {iso_timestamp(row.ended_at)}{by}"
     )

@@ -49,3 +49,44 @@ group by 1
 -- name: begin_recount
 -- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
 select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
+
+-- name: version_counts
+-- The waiting jobs with a version above 1, by queue, task and version. It reads as `unfinished_counts` does.
+select queue, task, version, count(*), min(due), min(cast(id as text))
+from (select id, queue, task, version, due, worker from rota_jobs order by id offset 0) as live
+where version > 1 and worker is null
+group by queue, task, version
+
+-- fragment: has_pattern
+collate "C" ~
+
+-- fragment: has_escape
+-- In another encoding, a pattern's code points mean other letters.
+(strpos(args, chr(92) || 'u') > 0 or strpos(context, chr(92) || 'u') > 0 or (select getdatabaseencoding() <> 'UTF8'))
+
+-- fragment: scan_summary
+count(*), min(id::text collate "C"), max(id::text collate "C"), string_agg(id::text, ',') filter (where matches)
+
+-- fragment: owner
+left(substring(context collate "C" from '^.*"rota[.]user":"([^"]*)"'), 200)
+
+-- fragment: newest_owned
+-- The rest of a query for an owner's newest jobs. With an equality, the planner could walk the primary key instead.
+strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
+order by {owner} desc, id desc
+limit :limit
+
+-- fragment: joined
+-- Begins the call that joins the values of `job_text`.
+concat_ws(' ',
+
+-- fragment: part
+-- Begins a part of an ordered union. Postgres merges only parts that have their own order.
+(select
+
+-- fragment: end_newest
+order by id desc limit :limit)
+
+-- fragment: end_oldest
+order by id limit :limit)

@@ -49,6 +49,13 @@ class RedisDependencies(RedisFeature):
                 found[id] = Waiting(total, succeeded, failed, total - succeeded - failed)
         return found
 
+    def blocking_halted(self, limit: int) -> list[str]:
+        client, cursor, ids = self._ready(), None, set[str]()
+        while cursor != "0":
+            cursor, found = msgpack.decode(client.run("blocking_halted", cursor or "0"), type=tuple[str, list[str]])
+            ids.update(found)
+        return [canonical_id(id) for id in sorted(ids)[:limit]]
+
     def halted_job(self, sequence: str) -> JobRow | None:
         return next((row for row in self.get(workflows.first_in_sequence(self._ready(), sequence)) if row.halted), None)
 

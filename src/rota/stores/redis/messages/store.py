@@ -11,7 +11,8 @@ from msgspec import json, msgpack
 from rota._utils.clock import Micros
 from rota.model import NEVER, Link, State
 from rota.model.jobs import Envelope
-from rota.model.signal_waits import PartialWaits, SignalWait
+from rota.model.queries import Partial
+from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Delivery, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.explain.waits import signal_waits_of
@@ -52,7 +53,7 @@ class RedisMessages(RedisFeature):
             for wait in signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
         ]
         waits.sort(key=attrgetter("since", "job", "signal"))
-        return waits[:limit] if complete else PartialWaits(waits[:limit])
+        return waits[:limit] if complete else Partial(waits[:limit])
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
         is_early, size = msgpack.decode(self._ready().run("early_signal_bytes", compact_id(job), name), type=tuple[bool, int])

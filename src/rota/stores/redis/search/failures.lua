@@ -1,13 +1,14 @@
 -- flags: read-only
--- Return one page of the most recently failed jobs: [now, offset, scan_count, max_bytes]. Returns the number of ids examined and
--- rows of [id, task, queue, finish time, exception type, first `max_bytes` of the reason].
+-- Return one page of the most recently failed jobs: [now, offset, scan_count, max_bytes, tasks, queue], of which the last two
+-- may be nil. Returns the number of ids examined and rows of
+-- [id, task, queue, finish time, exception type, first `max_bytes` of the reason].
 
 local offset, scan_count, max_bytes = unpack(input, 2, 4)
 local ids = call('ZREVRANGE', finished_key('failed'), offset, offset + scan_count - 1)
 local reply = {}
 fetch_intact(ids)
 for _, id in ipairs(ids) do
-  local job = load(id)
+  local job = is_selected(id, input[5], input[6]) and load(id)
   if job then
     reply[#reply + 1] = record(id, job[TASK], job[QUEUE], job[FINISHED], last_error_type(id), short_reason(id, job, max_bytes))
   end

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 
 from msgspec import msgpack
 
 from rota.model import FINAL, Filter, State
+from rota.model.queries import ScanStep, TextFilter, TextPattern
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.records import canonical_id
 from rota.stores.redis.search import stats
 
 _FIRST_STEP = 200
@@ -20,6 +23,8 @@ _DENSE = 10
 """A scan of all jobs continues while at least one job in this many matches."""
 
 _scanned = msgpack.Decoder(tuple[list[str], list[str]]).decode
+_text_reply = msgpack.Decoder(tuple[int, int, str | None, list[str]]).decode
+_PUNCTUATION = re.compile(r"[][^$()%.*+?-]")
 _index_page = msgpack.Decoder(tuple[list[str], str | None]).decode
 _ids = msgpack.Decoder(list[str]).decode
 
@@ -28,8 +33,7 @@ def scan(
     client: Client, which: Filter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[tuple[list[str], set[str]]]:
     """Yield batches of ids and those that match. Scans all jobs while many match, then changes to the state indexes."""
-    argument = ([state.value for state in which.states] or None, which.queue, which.task, None, None, attempted)
-    step, may_use_indexes = _FIRST_STEP, which != Filter()
+    argument, step, may_use_indexes = _argument(which, attempted), _FIRST_STEP, which != Filter()
     while True:
         ids, matching = _scanned(client.run("scan", argument, before, step, None, oldest_first))
         yield ids, set(matching)
@@ -40,11 +44,50 @@ def scan(
             may_use_indexes = False
             if (states := _indexed_states(client, which)) is not None:
                 break
-    indexed = {
-        id for ids in index_pages(client, states, which.queue) for id in ids if (id > before if oldest_first else id < before)
-    }
-    for batch in batched(sorted(indexed, reverse=not oldest_first)):
+    for batch in batched(_indexed(client, states, which, before, oldest_first)):
         yield batch, set(_scanned(client.run("scan", argument, None, None, batch))[1])
+
+
+def scan_text(
+    client: Client, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
+) -> Iterator[ScanStep]:
+    """Scan the state indexes if they are small enough, and otherwise all jobs."""
+    argument, patterns = _argument(which, attempted), [_lua_pattern(each) for each in text.patterns]
+    states = _indexed_states(client, which) if which.states else None
+    left = None if states is None else _indexed(client, states, which, before, oldest_first)
+    while left != []:
+        batch = left and left[:MAX_PER_SCRIPT]
+        reply = client.run("scan_text", argument, before, MAX_PER_SCRIPT, batch, oldest_first, patterns, text.keeps_escaped)
+        taken, examined, before, ids = _text_reply(reply)
+        if before is not None:
+            yield ScanStep(list(map(canonical_id, ids)), examined, canonical_id(before))
+        if examined == taken < MAX_PER_SCRIPT:
+            return
+        left = left and left[examined:]
+
+
+def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:
+    return [state.value for state in which.states] or None, which.queue, which.task, None, None, attempted
+
+
+def _lua_pattern(pattern: TextPattern) -> tuple[str, bool]:
+    """Return a pattern, and whether it is plain text."""
+    if all(len(each) == 1 for each in pattern):
+        return "".join(pattern), True
+    return "".join(_any_of(each) if len(each) > 1 else _PUNCTUATION.sub(r"%\g<0>", each) for each in pattern), False
+
+
+def _any_of(letters: str) -> str:
+    """A class takes one byte, so it is repeated for each byte of the longest letter."""
+    shortest, *_, longest = sorted(len(each.encode()) for each in letters)
+    return f"[{letters}]" * shortest + f"[{letters}]?" * (longest - shortest)
+
+
+def _indexed(client: Client, states: list[State], which: Filter, before: str | None, oldest_first: bool) -> list[str]:
+    ids = {id for page in index_pages(client, states, which.queue) for id in page}
+    return sorted(
+        (id for id in ids if before is None or (id > before if oldest_first else id < before)), reverse=not oldest_first
+    )
 
 
 def _indexed_states(client: Client, which: Filter) -> list[State] | None:

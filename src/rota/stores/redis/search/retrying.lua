@@ -1,16 +1,16 @@
 -- flags: read-only
--- Return those of these jobs that wait after a failed attempt: [now, ids, max_bytes]. The reply is like that of `failures`.
+-- Return those of these jobs that wait after a failed attempt: [now, ids, max_bytes, tasks, queue]. See `failures`.
 
 local ids, max_bytes = unpack(input, 2, 3)
 local reply = {}
 fetch_intact(ids)
 for _, id in ipairs(ids) do
   local packed = job_cache[id]
-  local job = packed and select(2, plain_header(packed)) ~= 0 and load(id)
-  if job and (job[CLAIM] > job[EXCUSED] or job[REASON]) and job[STATE] ~= 'running' and not FINAL[job[STATE]] then
+  local job = packed and select(2, plain_header(packed)) ~= 0 and is_selected(id, input[4], input[5]) and load(id)
+  if job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and is_attempted(id, job) then
     local last = call('LRANGE', attempts_key(id), -1, -1)[1]
-    local _, _, _, ended_at, outcome, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)
-    if (kind or '') ~= '' and (job[CLAIM] > job[EXCUSED] or outcome == 'snoozed') then
+    local _, _, _, ended_at, _, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)
+    if (kind or '') ~= '' then
       reply[#reply + 1] = record(id, job[TASK], job[QUEUE], ended_at, kind, short_reason(id, job, max_bytes))
     end
   end

@@ -4,23 +4,21 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import chain, islice
 
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.context_facts import OWNER
+from rota.model.queries import FailedJob, ScanStep, TextFilter, UnfinishedCount
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
-from rota.stores.redis.search import find, reads, stats
-from rota.stores.redis.search.reads import index_pages
+from rota.stores.redis.search import failing, find, reads, stats
 from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
 
 _error_types = msgpack.Decoder(list[tuple[str, str]]).decode
-_failures = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
 
 _MAX_COUNTED = 10 * MAX_PER_SCRIPT
 """Maximum number of jobs examined for the oldest due times, and again for the overdue counts."""
@@ -91,19 +89,15 @@ class RedisSearch(RedisFeature):
         steps = reads.scan(self._ready(), which, start and records.compact_id(start), oldest_first, attempted)
         return ((records.canonical_id(id), id in matching) for ids, matching in steps for id in ids)
 
-    def retrying(self, limit: int) -> list[FailedJob]:
-        client = self._ready()
-        examined = max(limit, MAX_PER_SCRIPT)
-        ids = {
-            id
-            for states in ([State.SCHEDULED], [State.QUEUED, State.HELD])
-            for id in islice(chain.from_iterable(index_pages(client, states, None)), examined)
-        }
-        return [
-            FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
-            for batch in batched(sorted(ids, reverse=True))
-            for id, task, queue, failed_at, kind, error in _failures(client.run("retrying", batch, 4 * MAX_ERROR_LENGTH))[1]
-        ][:limit]
+    def scan_text(
+        self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[ScanStep]:
+        return reads.scan_text(self._ready(), which, text, start and records.compact_id(start), oldest_first, attempted)
+
+    def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+        """It examines all jobs. An index would lack those that processes of the last release enqueue or hand over."""
+        member = OWNER.add(None, owner)[1:-1]
+        return self.scan_text(which, TextFilter((tuple(member),), keeps_escaped=False), before)
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         client = self._ready()
@@ -111,16 +105,13 @@ class RedisSearch(RedisFeature):
         return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
 
     def failures(self, limit: int) -> list[FailedJob]:
-        client = self._ready()
-        found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
-        for offset in range(0, limit, MAX_PER_SCRIPT):
-            step = min(limit - offset, MAX_PER_SCRIPT)
-            examined, rows = _failures(client.run("failures", offset, step, 4 * MAX_ERROR_LENGTH))
-            for id, task, queue, failed_at, kind, error in rows:
-                found[id] = FailedJob(canonical_id(id), task, queue, failed_at, kind, error[:MAX_ERROR_LENGTH])
-            if examined < step:
-                break
-        return list(found.values())
+        return failing.failures(self._ready(), limit)
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        return failing.retrying(self._ready(), limit)
+
+    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
+        return (failing.retrying_of if retrying else failing.failures_of)(self._ready(), tasks, queue, each)
 
 
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:

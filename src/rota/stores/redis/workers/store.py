@@ -34,6 +34,7 @@ class RedisWorkers(RedisFeature):
             json.encode(worker.retentions).decode() if worker.retentions else None,
             worker.takes_requests,
             worker.quiet,
+            worker.queue_slots or None,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):

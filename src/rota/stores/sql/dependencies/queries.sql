@@ -323,6 +323,14 @@ select id, coalesce(
 from rota_jobs as j
 where id in :ids and sequence is not null
 
+-- name: blocking_halted
+-- The oldest halted jobs whose sequence has unfinished ones.
+select id
+from (select id, sequence from rota_history where {is_halted} order by sequence, ticket limit :never) as h
+where (select true from rota_jobs where sequence = h.sequence limit 1)
+order by id
+limit :limit
+
 -- name: halted_job
 -- The job that has halted a sequence.
 select {finished_columns} from rota_history where {is_halted} and sequence = :name order by ticket limit 1

@@ -29,6 +29,9 @@ class SqlDependencies(SqlFeature):
             for id, total, succeeded, finished in self._database.read("waiting", {"ids": list(ids), "name": name})
         }
 
+    def blocking_halted(self, limit: int) -> list[str]:
+        return [id for (id,) in self._database.read("blocking_halted", {"limit": limit})]
+
     def halted_job(self, sequence: str) -> JobRow | None:
         return next(map(rows.job, self._database.read("halted_job", {"name": sequence})), None)
 

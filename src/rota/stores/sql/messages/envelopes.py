@@ -84,7 +84,7 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
 
 
 def hand_over(database: Database, now: Micros | None) -> int:
-    """Settle the abandoned envelopes, and return how many inboxes had some. Those of a key to which an open transaction has posted are left."""
+    """Settle the abandoned envelopes, and return how many inboxes had some. A key that a transaction has locked is left."""
     by_key: dict[KeyName, list[_Abandoned]] = {}
     for each in _abandoned(database.read("abandoned_envelopes", _ALL)):
         by_key.setdefault(each.key, []).append(each)

@@ -36,6 +36,8 @@ class SqlRetention(SqlFeature):
             if left > 0:
                 deleted[state] = self._prune_state(state, age, left, now)
                 left -= deleted[state]
+        if any(deleted.values()):  # frees the ids of their unread messages
+            self._after_change(now)
         self._prune_kept_outcomes()
         for _ in range(_MAX_PRUNE_BATCHES):
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
@@ -88,6 +90,8 @@ class SqlRetention(SqlFeature):
             total, since = total + found, until + 1
             if examined < _WINDOW:
                 break
+        if total and not dry_run:
+            self._after_change(now)
         return min(total, limit), since
 
     def prune_positions(self) -> dict[str, PrunePosition]:

@@ -98,92 +98,130 @@ select queue, task, min(due)
 from (select queue, task, due from rota_history where {final_state} = :state order by finished_at limit :limit) as earliest
 group by queue, task
 
+-- fragment: job_text
+-- What a search reads of the job `j`.
+{joined} id, task, queue, key, sequence, args, context, reason,
+         case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end)
+
+-- fragment: may_match
+-- Whether the job `j` has the queue and the task, and passes a `TextFilter` if there is one. `like` is the quickest
+-- test, so a loose form of the first pattern comes first. Outside a condition, SQLite would evaluate every operand.
+case when (:queue is null or queue = :queue) and (:task is null or task = :task) and (
+    :first is null
+    or {job_text} like :loose escape '!' and {job_text} {has_pattern} :first
+       and (:second is null or {job_text} {has_pattern} :second) and (:third is null or {job_text} {has_pattern} :third)
+    or :keeps_escaped and {has_escape}
+) then true else false end
+
 -- name: scan
--- The next ids in descending order, each with whether its job matches. Failed and cancelled jobs have indexes of their own,
--- which are used unless succeeded jobs are wanted too.
-select id, coalesce(matches and (:queue is null or queue = :queue) and (:task is null or task = :task), false)
-from (
-    select * from (
-        select id, queue, task, true as matches
-        from rota_jobs
-        where :among_live and id < :before
-          and (worker is null and state in :states or worker is not null and 'running' in :states)
-          and (not :attempted or claim > excused or reason is not null)
-        order by id desc
-        limit :limit
-    ) as live
-    union all
-    select * from (
-        select id, queue, task, state in :states from rota_history where :among_finished and id < :before order by id desc limit :limit
-    ) as finished
-    union all
-    select * from (
-        select id, queue, task, true
-        from rota_history
-        where not :among_finished and 'failed' in :states and state = 'failed' and id < :before
-        order by id desc
-        limit :limit
-    ) as failed
-    union all
-    select * from (
-        select id, queue, task, true
-        from rota_history
-        where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id < :before
-        order by id desc
-        limit :limit
-    ) as cancelled
-) as examined
-order by id desc
-limit :limit
+-- The next ids in descending order, each with whether its job matches.
+{scan_newest}
 
 -- name: scan_oldest
 -- The same in ascending order.
-select id, coalesce(matches and (:queue is null or queue = :queue) and (:task is null or task = :task), false)
-from (
-    select * from (
-        select id, queue, task, true as matches
-        from rota_jobs
-        where :among_live and id > :before
-          and (worker is null and state in :states or worker is not null and 'running' in :states)
-          and (not :attempted or claim > excused or reason is not null)
-        order by id
-        limit :limit
-    ) as live
-    union all
-    select * from (
-        select id, queue, task, state in :states from rota_history where :among_finished and id > :before order by id limit :limit
-    ) as finished
-    union all
-    select * from (
-        select id, queue, task, true
-        from rota_history
-        where not :among_finished and 'failed' in :states and state = 'failed' and id > :before
-        order by id
-        limit :limit
-    ) as failed
-    union all
-    select * from (
-        select id, queue, task, true
-        from rota_history
-        where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
-        order by id
-        limit :limit
-    ) as cancelled
-) as examined
+{scan_oldest}
+
+-- name: scan_text
+-- The same in one row: the number of jobs examined, the lowest and the highest of their ids, and the ids of those that match.
+select {scan_summary} from ({scan_newest}) as step
+
+-- name: scan_text_oldest
+-- The same in ascending order.
+select {scan_summary} from ({scan_oldest}) as step
+
+-- fragment: scan_newest
+-- Failed and cancelled jobs have indexes of their own, which are used unless succeeded jobs are wanted too.
+{part} id, {may_match} as matches
+from rota_jobs as j
+where :among_live and id < :before and (worker is null and state in :states or worker is not null and 'running' in :states)
+  and (not :attempted or {is_attempted})
+{end_newest}
+union all
+{part} id, state in :states and {may_match} from rota_history as j where :among_finished and id < :before
+{end_newest}
+union all
+{part} id, {may_match}
+from rota_history as j
+where not :among_finished and 'failed' in :states and state = 'failed' and id < :before
+{end_newest}
+union all
+{part} id, {may_match}
+from rota_history as j
+where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id < :before
+{end_newest}
+order by id desc
+limit :limit
+
+-- fragment: scan_oldest
+-- The same in ascending order.
+{part} id, {may_match} as matches
+from rota_jobs as j
+where :among_live and id > :before and (worker is null and state in :states or worker is not null and 'running' in :states)
+  and (not :attempted or {is_attempted})
+{end_oldest}
+union all
+{part} id, state in :states and {may_match} from rota_history as j where :among_finished and id > :before
+{end_oldest}
+union all
+{part} id, {may_match}
+from rota_history as j
+where not :among_finished and 'failed' in :states and state = 'failed' and id > :before
+{end_oldest}
+union all
+{part} id, {may_match}
+from rota_history as j
+where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
+{end_oldest}
 order by id
 limit :limit
 
--- name: retrying
--- The newest waiting jobs whose last attempt failed, or that of one of their steps, like `failures`.
-select id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
-       (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
-from rota_jobs as j
-where worker is null
-  and (claim > excused
-       or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
-  and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
+-- name: scan_owned
+-- The ids of an owner's newest jobs that match a filter, read from the owner indexes.
+select id from (
+    select * from (
+        select id
+        from rota_jobs
+        where :among_live and {job_state} in :states and {newest_owned}
+    ) as live
+    union all
+    select * from (
+        select id
+        from rota_history
+        where :among_finished and state in :states and {newest_owned}
+    ) as finished
+) as either
 order by id desc
 limit :limit
+
+-- fragment: is_attempted
+-- Whether the job `j` has used an attempt, or waits for the next of one of its steps.
+(claim > excused or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
+
+-- fragment: is_retrying
+worker is null and {is_attempted} and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
+
+-- fragment: retrying_values
+id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
+(select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
+
+-- name: retrying
+-- The newest waiting jobs whose last attempt failed, like `failures`.
+select {retrying_values} from rota_jobs as j where {is_retrying} order by id desc limit :limit
+
+-- name: retrying_of
+-- The same for each of these tasks.
+select {retrying_values}
+from rota_jobs as j
+where id in (
+    select id
+    from (
+        select id, row_number() over (partition by task order by id desc) as place
+        from rota_jobs as j
+        where task in :names and (:queue is null or queue = :queue) and {is_retrying}
+    ) as ranked
+    where place <= :limit
+)
+order by id desc
 
 -- name: error_types
 -- The exception type of the last recorded attempt of each of these jobs.
@@ -191,12 +229,25 @@ select job, error_type
 from rota_attempts as a
 where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
 
+-- fragment: failure_values
+id, task, queue, finished_at, coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
+coalesce(substr(reason, 1, :number), '')
+
 -- name: failures
 -- The most recently failed jobs, each with the exception type of its last attempt and the start of its reason.
-select id, task, queue, finished_at,
-       coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
-       coalesce(substr(reason, 1, :number), '')
+select {failure_values} from rota_history as h where {final_state} = 'failed' order by finished_at desc limit :limit
+
+-- name: failures_of
+-- The same for each of these tasks.
+select {failure_values}
 from rota_history as h
-where {final_state} = 'failed'
+where id in (
+    select id
+    from (
+        select id, row_number() over (partition by task order by finished_at desc) as place
+        from rota_history
+        where state = 'failed' and task in :names and (:queue is null or queue = :queue)
+    ) as ranked
+    where place <= :limit
+)
 order by finished_at desc
-limit :limit

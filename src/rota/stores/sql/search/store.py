@@ -7,17 +7,12 @@ from collections.abc import Iterator, Sequence
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, ScanStep, TextFilter, UnfinishedCount
 from rota.stores.sql import rows
-from rota.stores.sql.database import Database
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.previews import SqlReader
+from rota.stores.sql.search import scans
 
-_FIRST_STEP = 500
-"""Jobs examined in the first step of a scan. Each further step is four times as large."""
-_MAX_STEP = 8_000
-_MIN_ID = "00000000-0000-0000-0000-000000000000"
-_MAX_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 _OLDEST_SAMPLE = 200
 """How many of the earliest finished jobs in each state are read to estimate the oldest due time."""
 
@@ -76,7 +71,15 @@ class SqlSearch(SqlFeature):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        return scan(self._database, which, start, oldest_first, attempted)
+        return scans.scan(self._database, which, start, oldest_first, attempted)
+
+    def scan_text(
+        self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[ScanStep]:
+        return scans.scan_text(self._database, which, text, start, oldest_first, attempted)
+
+    def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+        return scans.scan_owned(self._database, which, owner, before)
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         return {id: kind for id, kind in self._database.read("error_types", {"ids": list(ids)}) if kind}
@@ -87,24 +90,6 @@ class SqlSearch(SqlFeature):
     def retrying(self, limit: int) -> list[FailedJob]:
         return [rows.failed_job(row) for row in self._database.read("retrying", {"limit": limit, "number": MAX_ERROR_LENGTH})]
 
-
-def scan(
-    database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
-) -> Iterator[tuple[str, bool]]:
-    states = which.states or tuple(State)
-    params = {
-        "states": [state.value for state in states],
-        "queue": which.queue,
-        "task": which.task,
-        "among_live": not FINAL.issuperset(states),
-        "among_finished": State.SUCCEEDED in states,
-        "attempted": attempted,
-    }
-    query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
-    step = _FIRST_STEP
-    while True:
-        found = database.read(query, params | {"before": before or first, "limit": step})
-        yield from ((id, bool(matches)) for id, matches in found)
-        if len(found) < step:
-            return
-        before, step = found[-1][0], min(4 * step, _MAX_STEP)
+    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
+        params = {"names": list(tasks), "queue": queue, "limit": each, "number": MAX_ERROR_LENGTH}
+        return [rows.failed_job(row) for row in self._database.read("retrying_of" if retrying else "failures_of", params)]

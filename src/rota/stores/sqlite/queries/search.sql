@@ -23,3 +23,34 @@ from (
     select queue from rota_history where {is_recent}
 )
 group by 1
+
+-- fragment: has_pattern
+glob
+
+-- fragment: has_escape
+(instr(args, '\u') or instr(context, '\u'))
+
+-- fragment: scan_summary
+count(*), min(id), max(id), group_concat(id) filter (where matches)
+
+-- fragment: newest_owned
+-- The rest of a query for an owner's newest jobs. It repeats the expressions of the owner indexes.
+instr(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+and case when json_valid(context) then substr(json_extract(context, '$."rota.user"'), 1, 200) end = substr(:owner, 1, 200)
+and id < :before
+order by id desc
+limit :limit
+
+-- fragment: joined
+-- Begins the call that joins the nine values of `job_text`.
+printf('%s %s %s %s %s %s %s %s %s',
+
+-- fragment: part
+-- Begins a part of an ordered union. SQLite merges plain parts, but would sort subqueries.
+select
+
+-- fragment: end_newest
+/* merged */
+
+-- fragment: end_oldest
+/* merged */

@@ -113,7 +113,10 @@ class Envelopes:
             finish(store, worker, job, Succeeded(), keep=value != 3)
             settle(store)
             [job] = claim(store, worker)
-            assert [send(store, value + 3, str(value + 3), max_size=full).posted for _ in "ab"] == [Posted.ADDED, Posted.DUPLICATE]
+            assert [send(store, value + 3, str(value + 3), max_size=full).posted for _ in "ab"] == [
+                Posted.ADDED,
+                Posted.DUPLICATE,
+            ]
             assert (send(store, 0, max_size=full).posted, send(store, 0, "4").posted) == (Posted.FULL, Posted.DUPLICATE)
             store.save_step(worker, job.id, job.claim, wait(1), "{}", now=NOW)
             assert take(store, worker, job, 1) == str(value)

@@ -3,6 +3,13 @@
 -- Format a timestamp as an exclusive bound of a score range.
 local function exclusive_bound(timestamp) return string.format('(%.0f', timestamp) end
 
+-- Whether a job has used an attempt, or waits for the next of one of its steps.
+local function is_attempted(id, job)
+  if job[CLAIM] > job[EXCUSED] then return true end
+  local last = job[REASON] and call('LRANGE', attempts_key(id), -1, -1)[1]
+  return last and cmsgpack.unpack(last)[5] == 'snoozed'
+end
+
 -- Return a function that maps a fetched id to the job and its packed form if it matches the filter: [states, queue, task, key,
 -- worker, attempted], any of which may be nil. Most non-matching jobs are rejected without decoding.
 local function matching(filter)
@@ -20,7 +27,7 @@ local function matching(filter)
     local job = load(id)
     if (not states or allowed[job[STATE]]) and (not task or job[TASK] == task) and (not queue or job[QUEUE] == queue)
       and (not key or job[KEY] == key) and (not worker or job[WORKER] == worker)
-      and (not attempted or FINAL[job[STATE]] or job[CLAIM] > job[EXCUSED] or job[REASON]) then
+      and (not attempted or FINAL[job[STATE]] or is_attempted(id, job)) then
       return job, packed
     end
   end
@@ -30,6 +37,13 @@ end
 local function group_of(packed)
   local _, task, queue = cmsgpack.unpack_limit(packed, 2, packed:byte() < 0xa0 and 1 or 3)
   return task, queue
+end
+
+-- Whether a fetched job exists, and has one of these tasks and this queue, unless they are nil.
+local function is_selected(id, tasks, queue)
+  if not (job_cache[id] and tasks) then return job_cache[id] end
+  local own_task, own_queue = group_of(job_cache[id])
+  return tasks[own_task] and (not queue or own_queue == queue)
 end
 
 -- Return the workers that may have running jobs: registered ones, imported ones, and those with a lease but a deleted row.

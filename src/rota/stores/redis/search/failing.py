@@ -1,0 +1,78 @@
+"""Reads the failed jobs in Redis, and those that wait for a retry. The latter have no index, so their reads are bounded."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice
+
+from msgspec import msgpack
+
+from rota._utils.clock import Micros
+from rota.model import State
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial
+from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.records import canonical_id
+from rota.stores.redis.search.reads import index_pages
+
+_MAX_EXAMINED = 50_000
+"""The most scheduled jobs, and the most due ones, that are examined for the retrying jobs of certain tasks."""
+_MAX_BYTES = 4 * MAX_ERROR_LENGTH
+
+_reply = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
+
+
+def failures(client: Client, limit: int) -> list[FailedJob]:
+    found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
+    for offset in range(0, limit, MAX_PER_SCRIPT):
+        step = min(limit - offset, MAX_PER_SCRIPT)
+        examined, jobs = _read(client, "failures", offset, step, _MAX_BYTES)
+        found |= {job.id: job for job in jobs}
+        if examined < step:
+            break
+    return list(found.values())
+
+
+def failures_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
+    found: dict[str, FailedJob] = {}
+    counts: Counter[str] = Counter()
+    offset, examined = 0, MAX_PER_SCRIPT
+    while examined == MAX_PER_SCRIPT and (wanted := {task: True for task in tasks if counts[task] < each}):
+        examined, jobs = _read(client, "failures", offset, MAX_PER_SCRIPT, _MAX_BYTES, wanted, queue)
+        found |= {job.id: job for job in _within((job for job in jobs if job.id not in found), counts, each)}
+        offset += examined
+    return list(found.values())
+
+
+def retrying(client: Client, limit: int) -> list[FailedJob]:
+    jobs, is_whole = _retrying(client, max(limit, MAX_PER_SCRIPT), None)
+    return jobs[:limit] if is_whole else Partial(jobs[:limit])
+
+
+def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
+    jobs, is_whole = _retrying(client, _MAX_EXAMINED, queue, dict.fromkeys(tasks, True), queue)
+    return (list if is_whole else Partial)(_within(jobs, Counter(), each))
+
+
+def _retrying(client: Client, most: int, queue: str | None, *selection: object) -> tuple[list[FailedJob], bool]:
+    """Examine the first scheduled and the first due jobs. Also return whether those were all."""
+    indexes = ([State.SCHEDULED], [State.QUEUED, State.HELD])
+    firsts = [list(islice(chain.from_iterable(index_pages(client, states, queue)), most + 1)) for states in indexes]
+    batches = batched(sorted({id for ids in firsts for id in ids[:most]}, reverse=True))
+    jobs = [job for batch in batches for job in _read(client, "retrying", batch, _MAX_BYTES, *selection)[1]]
+    return jobs, all(len(ids) <= most for ids in firsts)
+
+
+def _within(jobs: Iterable[FailedJob], counts: Counter[str], each: int) -> Iterator[FailedJob]:
+    for job in jobs:
+        counts[job.task] += 1
+        if counts[job.task] <= each:
+            yield job
+
+
+def _read(client: Client, script: str, *arguments: object) -> tuple[int, list[FailedJob]]:
+    examined, rows = _reply(client.run(script, *arguments))
+    return examined, [
+        FailedJob(canonical_id(id), task, queue, at, kind, error[:MAX_ERROR_LENGTH])
+        for id, task, queue, at, kind, error in rows
+    ]

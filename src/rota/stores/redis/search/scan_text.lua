@@ -1,0 +1,39 @@
+-- flags: read-only
+-- Examine the texts of jobs: [now, filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped]. Takes its ids as
+-- `scan` does. Each pattern is [Lua pattern, whether it is plain text]. Returns how many ids it has taken, how many of them it
+-- has examined, the last of those, and the ones that may match. It stops early after large texts.
+
+local filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped = unpack(input, 2, 8)
+if oldest_first and not ids then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
+ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
+local matches, found, examined, bytes = matching(filter), {}, 0, 0
+
+-- Return what a search reads of a job outside its packed form.
+local function other_texts(id, packed)
+  if select(2, plain_header(packed)) == 0 then return '' end
+  local job, text = load(id), ''
+  for _, field in ipairs({ARGS, CONTEXT, REASON}) do
+    if job[field] == true then text = text .. '\0' .. (call('HGET', texts_key(id), field) or '') end
+  end
+  return job[REASON] and text .. '\0' .. last_error_type(id) or text
+end
+
+local function may_match(text)
+  for _, pattern in ipairs(patterns) do
+    if not text:find(pattern[1], 1, pattern[2]) then return keeps_escaped and text:find('\\u', 1, true) end
+  end
+  return true
+end
+
+fetch_intact(ids)
+for at, id in ipairs(ids) do
+  local packed = job_cache[id]
+  if packed then
+    local text = packed .. id .. other_texts(id, packed)
+    if may_match(text) and matches(id) then found[#found + 1] = id end
+    bytes = bytes + #text
+  end
+  examined = at
+  if bytes > 500000 then break end
+end
+return done(record(#ids, examined, ids[examined], found))

@@ -1,0 +1,87 @@
+"""Walks the jobs of a SQL database in the order of their ids, in short reads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import zip_longest
+
+from rota._utils.clock import monotonic
+from rota.model import FINAL, Filter, State
+from rota.model.queries import ScanStep, TextFilter, TextPattern
+from rota.stores.base.dialect import Params
+from rota.stores.sql.database import Database
+
+_FIRST_STEP = 500
+"""Jobs examined in the first step of a scan. Each further step is four times as large."""
+_MAX_STEP = 8_000
+_MAX_TEXT_STEP = 32_000
+_SLOW = 0.25
+"""The seconds from which a step is followed by a smaller one, as among large arguments."""
+_MIN_ID = "00000000-0000-0000-0000-000000000000"
+_MAX_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff"
+_PATTERNS = ("first", "second", "third")
+
+
+def scan(
+    database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
+) -> Iterator[tuple[str, bool]]:
+    query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
+    params, step = _params(which, attempted), _FIRST_STEP
+    while True:
+        found = database.read(query, {**params, "before": before or first, "limit": step})
+        yield from ((id, bool(matches)) for id, matches in found)
+        if len(found) < step:
+            return
+        before, step = found[-1][0], min(4 * step, _MAX_STEP)
+
+
+def scan_text(
+    database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
+) -> Iterator[ScanStep]:
+    query, first = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
+    patterns = dict(zip_longest(_PATTERNS, map(_glob if database.kind == "sqlite" else _regex, text.patterns)))
+    patterns["loose"] = _like(text.patterns[0], ignores_case=database.kind == "sqlite")
+    params, step = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}, _FIRST_STEP
+    while True:
+        began = monotonic()
+        [(examined, lowest, highest, ids)] = database.read(query, {**params, "before": before or first, "limit": step})
+        took, before = monotonic() - began, highest if oldest_first else lowest
+        if before is not None:
+            yield ScanStep(sorted(ids.split(","), reverse=not oldest_first) if ids else [], examined, before)
+        if examined < step:
+            return
+        step = min(4 * step, _MAX_TEXT_STEP) if took < _SLOW / 4 else max(step // 2, _FIRST_STEP) if took > _SLOW else step
+
+
+def scan_owned(database: Database, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+    params = {**_params(which, False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
+    while ids := [id for (id,) in database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})]:
+        yield ScanStep(ids, len(ids), before := ids[-1])
+
+
+def _params(which: Filter, attempted: bool) -> Params:
+    states = which.states or tuple(State)
+    return dict.fromkeys((*_PATTERNS, "loose")) | {
+        "states": [state.value for state in states],
+        "queue": which.queue,
+        "task": which.task,
+        "among_live": not FINAL.issuperset(states),
+        "among_finished": State.SUCCEEDED in states,
+        "attempted": attempted,
+        "keeps_escaped": False,
+    }
+
+
+def _like(pattern: TextPattern, *, ignores_case: bool) -> str:
+    """Any character may stand in a place that `like` cannot test."""
+    known = (each[0] if each.isascii() and (ignores_case or len(each) == 1) else "" for each in pattern)
+    return "%" + "".join("_" if not each else f"!{each}" if each in "%_!" else each for each in known) + "%"
+
+
+def _glob(pattern: TextPattern) -> str:
+    return "*" + "".join(f"[{each}]" if len(each) > 1 or each in "*?[" else each for each in pattern) + "*"
+
+
+def _regex(pattern: TextPattern) -> str:
+    """It is ASCII, so that a database of any encoding accepts it."""
+    return "".join("[" + "".join(f"\\U{ord(letter):08x}" for letter in each) + "]" for each in pattern)
