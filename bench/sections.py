@@ -381,8 +381,8 @@ SECTIONS = (
     ),
     Section(
         "A million jobs",
-        "A tenth of the store's jobs wait, and one in forty of the others has failed. The searches and the tenant find the three\n"
-        "oldest jobs. Times are medians of three calls. Memory is the most that Python allocates during a call.",
+        "A tenth of the store's jobs wait, and one in forty of the others has failed. The searches and the tenant find\n"
+        "the three oldest jobs. Times are medians of three calls. Memory is the most that Python allocates during a call.",
         "million",
         rota_only=tuple(
             Figure(f"{label}, {jobs:,} jobs: {what}", f"{name} {jobs} {what}", unit)

@@ -7,7 +7,7 @@ ROOT = Path(__file__).parents[1]
 INSPECTS = re.compile(
     r"^import (ast|dis)$|\.f_locals|_current_frames|\.__class__ = |callHandlers = |_pre_setup = ", re.MULTILINE
 )
-HARMLESS = {"_utils/memory.py"}
+HARMLESS = {"_utils/exceptions.py"}
 """It only makes a finished frame drop its variables."""
 
 

@@ -34,7 +34,7 @@ def failing(app, name, messages, **options):
     return jobs
 
 
-ODD = ['İstanbul/Ω "ß"', "straße\\x", "K", "a*[b]?%_.^$(", "Москва 日本", "ſ\t", 1e-05, 1.5e16, 4711, -0.25, True, None]
+ODD = ['İstanbul/Ω "ß"', "straße\\x", "K", "a*[b]?%_.^$(", "Москва 日本", "\u017f\t", 1e-05, 1.5e16, 4711, -0.25, True, None]
 
 
 @pytest.mark.all_stores
@@ -63,7 +63,7 @@ def test_python_gets_only_the_jobs_that_may_match(app, monkeypatch):
         assert ([job.id for job in page.jobs], page.scanned, page.before) == ([wanted.id], 31, None)
 
 
-@pytest.mark.parametrize("term", ["customer:acme", "customer=acme"])
+@pytest.mark.parametrize("term", ["customer:acme", "customer=acme", "customer: acme"])
 def test_an_exact_term_is_exact(memory, term):
     for name in ("acme", "acme-eu", "acmecorp", "acme eu", "acme:eu", "acme/eu", "Acme"):
         memory.named("t").using(sequence=term.replace("acme", name)).enqueue()

@@ -76,12 +76,13 @@ def _own_jobs(context: Context, query: ListQuery) -> Response:
     search = Search(query.status, query.queue, query.task, key, owner=owner_name(grant))
     rows: list[JobRow] = []
     before = query.before
-    while len(rows) < query.limit:
-        page = search_jobs(app.store, search, limit=query.limit - len(rows), before=before, now=app.now())
+    while len(rows) <= query.limit:  # one more shows that another page follows
+        page = search_jobs(app.store, search, limit=query.limit + 1 - len(rows), before=before, now=app.now())
         rows += (row for row in page.jobs if grant.allows("list", row.task))
         if (before := page.before) is None:
             break
-    return respond({"jobs": [context.shown(row) for row in rows], "next": before})
+    last = rows[query.limit - 1].id if len(rows) > query.limit else None
+    return respond({"jobs": [context.shown(row) for row in rows[: query.limit]], "next": last})
 
 
 async def queues(context: Context) -> Response:

@@ -18,7 +18,7 @@ from rota.rules.error_groups import error_text
 MAX_LENGTH = 2_000
 _STRING = r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'"""
 _TERM = re.compile(
-    rf"""(?:\{{?"(?P<key>[\w.-]+)":\s*|(?P<name>[^\W\d][\w.-]*)\s?=\s?)"""
+    rf"""(?:\{{?["'](?P<key>[\w.-]+)["']:\s*|(?P<name>[^\W\d][\w.-]*)\s?=\s?|(?P<spaced>[a-z_]+): (?!\S*…))"""
     rf"""(?P<value>{_STRING}|\[[^][]*]|\{{[^{{}}]*}}|[^\s,}}]+)[,}}]*|(?P<phrase>{_STRING})(?=[\s,]|$),?"""
     rf"""|(?P<word>(?P<label>[^\W\d][\w.-]*):(?P<labelled>(?:{_STRING})(?=[\s,]|$)|\S*[^\s,:…])\S*|\S+)"""
 )
@@ -42,7 +42,7 @@ class Term(Struct, frozen=True):
     name: str | None = None
     """The argument or field that must equal `value`."""
     typed: str = ""
-    """The name and the value as they were written. A key or a sequence matches only if it equals that."""
+    """The name and the value as they were written."""
 
 
 class Query(Struct, frozen=True):
@@ -66,9 +66,9 @@ def parse_query(text: str) -> Query:
         return Query([_term(f"[{line[1]}]")], ids)
     terms = []
     for found in _TERM.finditer(text):
-        if name := found["key"] or found["name"]:
+        if name := found["key"] or found["name"] or found["spaced"]:
             terms.append(_term(_unquoted(found["value"]), name, found[0].rstrip(",}")))
-        elif found["label"] and not found["labelled"].startswith(("//", "\\")):  # a URL or a Windows path is text
+        elif found["label"] and not found["labelled"].startswith(("//", "\\", ":")):  # as in a URL or a path
             terms.append(_term(_unquoted(found["labelled"]), found["label"], found["word"].rstrip(",:…")))
         else:
             terms.append(_term(_unquoted(found["phrase"]) if found["phrase"] else found["word"].rstrip(",:…") or found["word"]))
@@ -85,7 +85,7 @@ def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> boo
     text = "\n".join([error, *(f"{name}\n{value}" for name, value in pairs)])
     for term in query.terms:
         is_id = job.id.endswith(term.value.strip("[]")) and may_be_id(term)
-        is_named = any(map(term.pattern.search, names)) if term.name is None else term.typed in names
+        is_named = any(map(term.pattern.search if term.name is None else term.pattern.fullmatch, names))
         is_equal = (term.name, term.value) in pairs or (term.name in _FIELDS and getattr(job, _FIELDS[term.name]) == term.value)
         if not (is_id or is_named or is_equal or term.pattern.search(text) or _has_json(term, values)):
             return False
@@ -110,9 +110,10 @@ def may_be_id(term: Term) -> bool:
 
 
 def _term(value: str, name: str | None = None, typed: str = "") -> Term:
-    """A number never matches a part of a longer one, and `name=value` matches in a text only as whole words."""
+    """A number never matches a part of a longer one, and `name=value` matches only whole words, or a whole key."""
     if name is not None:
-        return Term(re.compile(rf"(?<![\w.-]){re.escape(typed)}(?![.:/@+-]*\w)"), value, name, typed)
+        start, _, rest = map(re.escape, typed.partition(name))
+        return Term(re.compile(rf"(?<![\w.-]){start}(?i:{re.escape(name)}){rest}(?![.:/@+-]*\w)"), value, name, typed)
     start, end = (r"(?<!\d)" if value[:1].isdigit() else ""), (r"(?!\d)" if value[-1:].isdigit() else "")
     return Term(re.compile(start + re.escape(value) + end, re.IGNORECASE), value)
 

@@ -140,9 +140,7 @@ def _begin_limit_changes(app: App, store: Store) -> Sequence[PermitBackfill | St
         return ()
     backfill = PermitBackfill(store, app._limit_registry, app.now)
     backfill.begin()
-    holds = StaleHolds(store, app._limit_registry, app.tasks, app.now)
-    holds.step()  # a burst worker may exit before its first heartbeat
-    return backfill, holds
+    return (backfill, StaleHolds(store, app._limit_registry, app.tasks, app.now))
 
 
 def _open_channel(store: Store) -> WorkerChannel | None:

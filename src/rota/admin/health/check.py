@@ -228,7 +228,9 @@ def problems(
     found += awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
     found += overdue_schedules(schedules, declared, queues or {}, live, max_wait, now)
     found += unserved_schedules(stored, live, max_wait, now)
-    found += long_waits(waiting, max_wait, now, locked or {}, excused)
+    found += long_waits(
+        waiting, max_wait, now, locked or {}, excused, {queue for each in workers for queue in each.queue_slots}
+    )
     if max_pause is not None:
         found += long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += [failed_pruning(worker) for worker in leased if worker.cannot_prune][:1]

@@ -55,7 +55,7 @@ class SearchOperations(Protocol):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        """Like `scan`, in either direction from `start`. With `attempted`, an unfinished job or its step has used an attempt."""
+        """Like `scan`, in either direction from `start`. With `attempted`, a waiting job or its step has used an attempt."""
         ...
 
     def scan_text(

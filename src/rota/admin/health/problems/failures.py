@@ -294,7 +294,9 @@ def find_outages(
     tasks = [replace(each, run_failed=each.task in failed_runs) for each in tasks]
     in_doubt = [each for each in tasks if is_outage(each, Usual()) != is_outage(each, WORST_USUAL)]
     usual = {each.task: _usual(store, each.task, totals, now) for each in in_doubt[:_MAX_USUAL]}
-    found = filter(None, (failing_task(each, usual.get(each.task, Usual()), now) for each in tasks))
+    found = [problem for each in tasks if (problem := failing_task(each, usual.get(each.task, Usual()), now))]
+    if isinstance(failing.failed, Partial) or (isinstance(waiting, Partial) and waiting):
+        found = [replace(each, text=f"{each.text}; it may have more such jobs than were counted") for each in found]
     since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
     return sorted(found, key=lambda each: -each.jobs) + expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
 

@@ -120,7 +120,9 @@ def long_waits(
     now: Micros,
     locked: Mapping[tuple[str, str], Sequence[Micros]],
     excused: Container[tuple[str, str]],
+    capped: Container[str],
 ) -> list[Problem]:
+    """`capped` has the queues to which a worker gives only some of its slots."""
     found = []
     for count in waiting:
         waited = now - count.oldest
@@ -132,6 +134,7 @@ def long_waits(
                 advice = "an open transaction has enqueued with its key and so locked it; end that one, see pg_stat_activity"
             else:
                 advice = "add workers or check what they are running"
+                advice += ", and the queue's cap, see rota workers" if count.queue in capped else ""
             text = (
                 f"{count.task} on queue {count.queue!r} has {'been held' if held else 'waited'} "
                 f"for {format_seconds(round(waited / SECOND))}, longer than {format_seconds(max_wait / SECOND)}: {advice}"
