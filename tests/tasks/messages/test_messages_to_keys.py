@@ -1,14 +1,16 @@
 """A message starts its job, and no job ends with work open and says nothing."""
 
 import asyncio
+import sqlite3
 import threading
-from contextlib import suppress
+from contextlib import closing, suppress
 
 import pytest
 
 from rota import ConfigError, Rota, WaitTimeout, current_job
 from rota.stores.sql.dependencies import settle
 from rota.stores.sql.messages import envelopes
+from rota.stores.sqlite.dialect import query_statements
 from rota.testing import Clock, drain_through
 from support.patience import PATIENCE
 
@@ -264,3 +266,10 @@ def test_a_purge_frees_the_ids_of_unread_messages(app):
     drain_through(app, seconds=1)
     app.purge(cancelled=0)
     assert session.post("event", 1, "a", args=("ada",)) is not None
+
+
+def test_a_post_reads_no_links_of_other_keys(tmp_path):
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app, closing(sqlite3.connect(tmp_path / "jobs.db")) as file:
+        app.migrate()
+        plan = file.execute(f"explain query plan {query_statements()['abandoned_envelopes'][0]}", {"name": ""}).fetchall()
+    assert {step.rpartition(" ")[2] for *_, step in plan if step.startswith("SCAN rota_links")} == {"rota_links_pending"}

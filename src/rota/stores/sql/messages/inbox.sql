@@ -62,11 +62,12 @@ where job in :ids and name like '%' || :name and stage <> 'abandoned'
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
--- The first abandoned envelope of each inbox of all jobs.
+-- The first abandoned envelope of each inbox of all jobs. With plain columns, a planner would group along the primary key,
+-- and so read every link.
 {select_abandoned}
-  and (job, name, n) in (
-      select job, name, min(n) from rota_links where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
-      group by job, name
+  and (job || name, n + 0) in (
+      select job || name, min(n + 0) from rota_links where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+      group by 1
   )
 
 -- name: abandoned_envelopes_of
