@@ -76,13 +76,13 @@ def test_an_exact_term_is_exact(memory, term):
 def test_newer_failures_hide_no_task_and_a_short_count_says_so(app, monkeypatch):
     monkeypatch.setattr(failures, "MAX_FAILURES", 10)
     monkeypatch.setattr(failures, "_MIN_SHARE", 3)
-    failing(app, "payroll", ["refused"] * 3)
+    failing(app, "payroll", ["refused"] * 5)
     failing(app, "mail", ["full"] * 2, max_attempts=2)
     failing(app, "sync", ["down"] * 12), failing(app, "sync", ["down"] * 12, max_attempts=2)
     found = failure_groups(app.store, retrying=True)
     assert [(each.task, each.jobs, each.at_least) for each in found.groups] == [
         ("sync", 20, True),
-        ("payroll", 3, False),
+        ("payroll", 5, False),
         ("mail", 2, False),
     ]
     client = client_of(app)
@@ -98,6 +98,7 @@ def test_rare_messages_are_folded_into_a_row_that_reaches_only_them(app):
     client = client_of(app)
     opened = follow(client, client.get("/failures"), rest.message)
     assert (text(opened).count("HTTP 503 for shop"), "card declined" in text(opened)) == (23, False)
+    assert text(client.get("/failures?task=sync&error_type=ConnectionError")).count("HTTP 503 for shop") == 26
     for job in search.search_jobs(app.store, rest.search).jobs:
         app.get(job.id).delete()
     assert failure_groups(app.store).groups == others

@@ -15,7 +15,8 @@ import pytest
 import trio
 from asgiref.sync import async_to_sync, sync_to_async
 
-from rota import ConfigError, Rota, State
+from rota import ConfigError, Rota, State, WaitTimeout
+from rota.model import WorkerRow
 from rota.worker.runners import loop_watchdog
 from support import warm
 from tests.support.workers import eventually, working
@@ -196,6 +197,9 @@ def test_a_wait_that_blocks_the_loop_of_its_job_raises(memory: Rota, monkeypatch
                 memory.task(lambda: None, name="follows").using(after=job).enqueue().wait(30)
             with pytest.raises(ConfigError, match="use amap"):
                 list(echo.map([1], timeout=30))
+            memory.store.join(WorkerRow("far", "far", "far", 1, None, [echo.name], 1, 10**8, "1"))
+            with pytest.raises(WaitTimeout):  # the other worker could run it
+                echo.enqueue(2).wait(0.1)
             assert (await job.await_(60)).status == "succeeded"
 
     asyncio.run(main())
