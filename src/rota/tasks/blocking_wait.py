@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 from rota.model import JobRow, State
+from rota.rules.workers.prefetch import is_starting
 from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
 
@@ -26,7 +27,7 @@ def check_not_deadlocked(app: App, id: str) -> None:
     now, here = app.now() or app.store.vitals().now, (socket.gethostname(), os.getpid())
     others = [each for each in app.store.workers() if each.lease_until > now and (each.host, each.pid) != here]
     for job in _needed(app, id):
-        if job.state is State.RUNNING:
+        if job.state is State.RUNNING and not is_starting(job, now):  # a blocked worker releases what it has not started
             can_end = any(each.claims_as == job.worker for each in others)
         else:
             can_end = any(job.task in each.tasks and each.serves(job.queue) for each in others)
