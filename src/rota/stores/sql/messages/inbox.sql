@@ -62,12 +62,14 @@ where job in :ids and name like '%' || :name and stage <> 'abandoned'
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
--- The first abandoned envelope of each inbox of all jobs. With plain columns, a planner would group along the primary key,
--- and so read every link.
+-- The first abandoned envelope of each inbox of all jobs. Only the primary key can serve the subquery, which therefore stops
+-- at once. A join with the grouped envelopes may be planned as a loop over all of them.
 {select_abandoned}
-  and (job || name, n + 0) in (
-      select job || name, min(n + 0) from rota_links where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
-      group by 1
+  and n + 0 = (
+      select n from rota_links as e
+      where e.job = rota_links.job and e.name = rota_links.name and e.stage || '' in ('new', 'ended', 'abandoned')
+      order by n
+      limit 1
   )
 
 -- name: abandoned_envelopes_of
