@@ -133,7 +133,8 @@ def test_a_confirmation_shows_its_jobs_and_who_waits_for_them(memory: Rota) -> N
 def test_a_search_carries_its_matches_through_bounded_steps(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_LOADED", 10)
     monkeypatch.setattr(job_views, "SEARCH_SECONDS", 0)
-    jobs = memory.named("receipt").enqueue_many([("wanted" if number in (0, 20) else number,) for number in range(25)])
+    hidden = {"password": "wanted"}  # only Python can tell that it does not match
+    jobs = memory.named("receipt").enqueue_many([("wanted" if number in (0, 20) else hidden,) for number in range(25)])
     client = client_of(memory)
     page = client.get("/jobs?q=wanted")
     assert ("Searched 10 of 25 jobs so far" in text(page), listed(page)) == (True, [jobs[20].id])

@@ -157,7 +157,8 @@ def test_each_migration_reports_whether_older_processes_may_go_on(kind: str) -> 
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
     assert migrate.required_version(kind) == 37
     sizes = dict.fromkeys(re.findall(r"create table (\w+)", "".join(text for _, _, text in steps)), 1)
-    assert not [lock for _, _, text in steps for lock in locks(text, sizes) if lock.startswith("unknown")]
+    scripts = [migrate._transactional(text) for _, _, text in steps]  # a concurrent index is a step of its own
+    assert not [lock for text in scripts for lock in locks(text, sizes) if lock.startswith("unknown")]
 
 
 @pytest.mark.parametrize("kind", KINDS)
