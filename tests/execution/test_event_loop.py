@@ -198,6 +198,7 @@ def test_a_wait_that_blocks_the_loop_of_its_job_raises(memory: Rota, monkeypatch
             with pytest.raises(ConfigError, match="use amap"):
                 list(echo.map([1], timeout=30))
             memory.store.join(WorkerRow("far", "far", "far", 1, None, [echo.name], 1, 10**8, "1"))
+            monkeypatch.setattr("rota.rules.workers.prefetch._STARTED_AFTER", 10**9)  # the machine may pause
             with pytest.raises(WaitTimeout):  # the other worker could run it
                 echo.enqueue(2).wait(0.1)
             assert (await job.await_(60)).status == "succeeded"
