@@ -47,8 +47,13 @@ class Link:
     def restore(self) -> None:
         """End the silence or delay, and deliver what was held back."""
         self._delay = 0.0
+        self._rejection: tuple[bytes, bool] | None = None
         for gate in self._open.values():
             gate.set()
+
+    def reject(self, reply: bytes, *, cut: bool = False) -> None:
+        """Reply to every request in the server's place, as a pooler or a provider's proxy does, until `restore`."""
+        self._rejection = reply, cut
 
     def cut(self) -> None:
         """Disconnect both sides, and discard what was held back."""
@@ -80,6 +85,11 @@ class Link:
                 if direction == "requests":
                     self.sent += data[: _KEPT - len(self.sent)]
                     self.on_request(data)
+                    if (rejection := self._rejection) is not None:
+                        source.sendall(rejection[0])
+                        if rejection[1]:
+                            break
+                        continue
                 self._cut.wait(self._delay)
                 self._open[direction].wait()
                 target.sendall(data)

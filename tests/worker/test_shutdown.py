@@ -147,26 +147,6 @@ def test_a_task_function_that_looks_may_end_early_and_is_released(app: Rota) -> 
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
-def test_a_failure_of_its_own_during_a_stop_counts(app: Rota) -> None:
-    begun, go = threading.Event(), threading.Event()
-
-    @app.task(max_attempts=1)
-    def slow() -> None:
-        begun.set()
-        go.wait(PATIENCE)
-        raise ValueError("its own")
-
-    worker = Worker(app)
-    worker.start()
-    job = slow.enqueue()
-    assert begun.wait(PATIENCE)
-    worker.request_stop(PATIENCE)
-    eventually(lambda: all(run.stop for run in worker._slots.in_flight))
-    go.set()
-    worker.stop()
-    assert (job.refresh().status, job.reason, job.attempt) == (State.FAILED, "its own", 1)
-
-
 @pytest.mark.parametrize(("word", "state"), [(Abandon("enough"), State.FAILED), (Snooze(3600), State.SCHEDULED)])
 def test_what_a_task_function_reports_at_a_stop_is_done(app: Rota, word: Exception, state: State) -> None:
     begun = threading.Event()
@@ -237,3 +217,22 @@ def test_a_task_function_may_stop_its_own_worker(app: Rota) -> None:
     job = last.enqueue()
     assert worker._ended.wait(PATIENCE)
     assert job.refresh().status is State.SUCCEEDED
+
+
+@pytest.mark.parametrize(("options", "state"), [({"max_attempts": 1}, "queued"), ({"at_most_once": True}, "failed")])
+def test_an_error_during_a_shutdown_uses_no_attempt(app: Rota, go: threading.Event, options, state: str) -> None:
+    begun = threading.Event()
+
+    @app.task(**options)
+    def convert() -> None:
+        begun.set()
+        go.wait(PATIENCE)
+        raise ConnectionError("the sidecar is gone")
+
+    job = convert.enqueue()
+    with working(app) as worker:
+        assert begun.wait(PATIENCE)
+        worker.request_stop(PATIENCE)
+        go.set()
+    assert job.refresh().status == state
+    assert ("the sidecar is gone" in job.row.reason) == (state == "failed")

@@ -30,6 +30,8 @@ _unhandled: dict[int, object] = {}
 """The signals that are being repeated, each with the token of the thread that repeats it."""
 _REPEAT_INTERVAL = 0.25
 _POLL_INTERVAL = 0.1
+_TERMINATED = {code for number in (signal.SIGTERM, signal.SIGINT) for code in (-number, 128 + number)}
+_MAX_CAUSES = 10
 
 
 def install_handler(number: int, handler: Handler) -> Any:
@@ -121,6 +123,17 @@ def stop_signals() -> list[int]:
     """Return the signals that stop a worker: SIGTERM, SIGINT, and SIGHUP or SIGBREAK if it would kill the process."""
     others = [getattr(signal, name) for name in ("SIGHUP", "SIGBREAK") if hasattr(signal, name)]
     return [signal.SIGTERM, signal.SIGINT, *(each for each in others if signal.getsignal(each) is signal.SIG_DFL)]
+
+
+def is_terminated(error: BaseException | None) -> bool:
+    """Return whether an exception, or its cause, has the `returncode` of a program that SIGTERM or SIGINT has ended."""
+    for _ in range(_MAX_CAUSES):
+        if error is None:
+            break
+        if type(code := vars(error).get("returncode")) is int and code in _TERMINATED:
+            return True
+        error = error.__cause__ or error.__context__
+    return False
 
 
 def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:

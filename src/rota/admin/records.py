@@ -168,6 +168,7 @@ def worker_record(row: WorkerRow) -> Record:
         "name": row.name,
         "host": row.host,
         "pid": row.pid,
+        "supervisor": row.supervisor,
         "queues": row.queues,
         "excluded_queues": row.excluded,
         "tasks": row.tasks,

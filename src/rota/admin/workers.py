@@ -21,6 +21,7 @@ from rota.rules.queues.pauses import EVERY
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
+from rota.stores.shared.supervisor_requests import SupervisorRequest, save_request
 
 T = TypeVar("T")
 Timeout = float | timedelta | str | None
@@ -92,14 +93,16 @@ def deadline_of(wait: bool, timeout: Timeout) -> float:
 
 
 def ask(app: App, request: WorkerRequest, name: str) -> Asked:
-    """Store a request for the live workers with this name or id, or for all. Raises `ConfigError` for an unknown name."""
+    """Store a request for the live workers with this name, id or supervisor, or for all. Raises `ConfigError`."""
     store = extended(app.store, needs="ask_workers")
     present = app.now() or store.vitals().now
-    live = [each for each in store.workers() if each.lease_until > present and not (each.reported_fault or each.outdated)]
-    addressed = [each for each in live if name in (EVERY, each.name, each.id)]
+    addressed = _addressed(store, name, present)
     if not addressed and name != EVERY:
-        known = f"the store has {describe_workers(live)}" if live else "none is running"
-        raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
+        known = f"the store has {describe_workers(live)}" if (live := _addressed(store, EVERY, present)) else "none is running"
+        raise ConfigError(f"no live worker has the name or id {name!r}, and none has such a supervisor: {known}")
+    if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
+        save_request(app.store, SupervisorRequest(name, request, present))
+        addressed = _addressed(store, name, present)  # a worker joins before it reads the request, so none is missed
     ids = [each.id for each in addressed if not each.crashed and not (request is WorkerRequest.RESUME and each.stopping)]
     stored = set(store.ask_workers(ids, request)) if ids else set()
     if request is WorkerRequest.RESUME:  # a worker that takes no requests is never quiet
@@ -122,6 +125,11 @@ def describe_workers(workers: Sequence[WorkerRow]) -> str:
     if len(names) == 1:
         return f"worker {names[0]}"
     return f"{plural(len(names), 'worker')} ({', '.join(names[:_MAX_NAMED])}{', …' if names[_MAX_NAMED:] else ''})"
+
+
+def _addressed(store: Store, name: str, now: Micros) -> list[WorkerRow]:
+    live = [each for each in store.workers() if each.lease_until > now and not (each.reported_fault or each.outdated)]
+    return [each for each in live if name in (EVERY, each.name, each.id, each.supervisor)]
 
 
 def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:

@@ -908,7 +908,7 @@ class Rota:
     def quiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
-        """Ask the live workers with this name or id, or all with `"*"`, to claim no more jobs. Return those workers.
+        """Ask the live workers with this name, id or supervisor, or all with `"*"`, to claim no more jobs. Return those.
 
         A worker obeys with its next heartbeat. It releases its prefetched jobs, and its running jobs finish undisturbed.
         With `wait`, this returns when they have finished, or raises `WaitTimeout` after `timeout`. It raises `RotaError` if a

@@ -421,7 +421,7 @@ def _log_received(request: Any) -> None:
 def _never_started(job: CurrentJob, error: BaseException | None) -> bool:
     """Return whether the pool process failed to load the application, or took too long to."""
     attempt = attempt_of(job)
-    not_loaded = isinstance(error, TimeoutError) or (isinstance(error, ChildDied) and error.exit_code == NOT_LOADED)
+    not_loaded = isinstance(error, TimeoutError) or (isinstance(error, ChildDied) and error.returncode == NOT_LOADED)
     return not_loaded and isinstance(attempt, Attempt) and attempt.started is None
 
 

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from rota._introspection.call_sites import CallSite
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
+from rota._utils.os_signals import is_terminated
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
 from rota.execution.attempt_error import NO_ERROR, AttemptError
@@ -37,7 +38,7 @@ from rota.model import (
     Permits,
     Succeeded,
 )
-from rota.model.control import Abandon
+from rota.model.control import Abandon, find_job_control
 from rota.model.workflows import version_link
 from rota.rules.batches import is_last_retry, shared_outcome
 from rota.rules.options import timeout_in
@@ -70,6 +71,8 @@ NOBODY = "00000000-0000-0000-0000-000000000000"
 ENDING_GRACE = 10.0
 """Seconds for which an attempt that has claimed its end is not interrupted."""
 _LEASE_CHECK_INTERVAL = 0.05
+_SIGNAL_DELAY = 0.5
+"""Seconds by which the worker may notice a signal later than the task's program that got it too."""
 _STALE_STACK = 2.0
 """Seconds after which the last stack of an isolated process is marked as old."""
 
@@ -513,6 +516,22 @@ class Attempt:
     def notice_stop(self) -> None:
         """Note that the task function has seen the stop request."""
         self.stop_noticed = True
+
+    def is_stopped_by(self, error: BaseException) -> bool:
+        """Return whether an exception of the task counts as the effect of a stop request, and not as a failure.
+
+        In a shutdown any does, because its signal may also have ended a program or a service that the task uses. That leaves
+        out a job that cannot run again, and one that has chosen or reported its own end.
+        """
+        if self.interrupted or self.stop_noticed:
+            return True
+        if self.task.at_most_once or self.ending_until or find_job_control(error) is not None:
+            return False
+        if self.overseer is not None or self.task.isolated:
+            until = monotonic() + (_SIGNAL_DELAY if is_terminated(error) else 0)
+            while not self.must_stop() and monotonic() < until:
+                time.sleep(_SIGNAL_DELAY / 100)
+        return self.stop == SHUTDOWN
 
     def report_progress(self, progress: str) -> None:
         self.progress = progress

@@ -35,11 +35,8 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:
-    """Classify a task's exception: the task's own failure, or the result of a stop request.
-
-    A stop request excuses the exception only if the task was interrupted or had seen `should_stop`.
-    """
-    reason = attempt.stop if attempt.interrupted or attempt.stop_noticed else None
+    """Classify a task's exception: the task's own failure, or the result of a stop request."""
+    reason = attempt.stop if attempt.is_stopped_by(error) else None
     if reason == TIMED_OUT:
         return timed_out(attempt)
     if (steps := attempt.step_run) is not None:

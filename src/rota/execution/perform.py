@@ -34,7 +34,7 @@ from rota.model import (
 from rota.model.control import JobControl, is_continue, is_wait, observers
 from rota.model.workflows import Continuation
 from rota.rules.outcomes import Raised
-from rota.tasks.current_job import CurrentJob, attempt_of, enter, running_job
+from rota.tasks.current_job import THREADS_INHERIT, CurrentJob, attempt_of, enter, leave, running_job
 from rota.tasks.hooks.registry import Hook
 
 if TYPE_CHECKING:
@@ -80,6 +80,8 @@ async def aperform(attempt: Attempt) -> Outcome:
     finally:
         if attempt.step_run is None and attempt.flow is not None:
             attempt.flow = _ENDED_TASK
+        if THREADS_INHERIT:
+            leave(attempt)
 
 
 def _perform(attempt: Attempt) -> Outcome:
@@ -108,6 +110,9 @@ def _perform(attempt: Attempt) -> Outcome:
         return _returned(attempt, value, batch, continuation)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit must not stop the worker
         return _failed(attempt, error)
+    finally:
+        if THREADS_INHERIT:
+            leave(attempt)
 
 
 def _batch_of(attempt: Attempt) -> BatchCall[Attempt]:

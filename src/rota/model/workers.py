@@ -73,6 +73,8 @@ class WorkerRow(Struct, frozen=True):
     """Whether it has stopped claiming until it is resumed."""
     queue_slots: dict[str, int] = {}
     """The most slots that it gives to single queues."""
+    supervisor: str | None = None
+    """The name of the supervisor that has started it and would replace it."""
 
     @property
     def claims(self) -> bool:

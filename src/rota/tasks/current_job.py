@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import Context, ContextVar
@@ -28,6 +29,13 @@ _MAX_NOTE_LENGTH = 500
 """Progress notes are truncated to this many characters."""
 
 _current: ContextVar[CurrentJob] = ContextVar("rota_job")
+
+THREADS_INHERIT = bool(getattr(sys.flags, "thread_inherit_context", False))
+"""Whether a new thread gets a copy of its creator's context, as on free-threaded Python. A pool's thread then keeps it."""
+INHERITANCE_REMEDY = (
+    "submit a job's work to a shared pool with contextvars.copy_context().run, and start Python with "
+    "PYTHON_THREAD_INHERIT_CONTEXT=0"
+)
 
 
 class Stoppable(Protocol):
@@ -73,7 +81,9 @@ class Spender(Protocol):
 class CurrentJob(StepMethods):
     """The running job, as returned by `current_job()`."""
 
-    __slots__ = ("_attempt", "_call", "_claimed")
+    __slots__ = ("_attempt", "_call", "_claimed", "_has_returned")
+
+    _has_returned: bool
 
     def __init__(self, claimed: Claimed, run: Stoppable) -> None:
         self._claimed = claimed
@@ -263,17 +273,29 @@ def current_job() -> CurrentJob:
 
     Raises `LookupError` outside a job.
     """
-    try:
-        return _current.get()
-    except LookupError:
-        raise LookupError(
-            "no job is running here: call current_job() from inside a task, or in a test inside `with rota.testing.fake_job():`"
-        ) from None
+    if (job := running_job()) is not None:
+        return job
+    if (job := finished_job()) is not None:
+        raise LookupError(f"this thread has kept the context of job {job.id}, which has ended: {INHERITANCE_REMEDY}")
+    raise LookupError(
+        "no job is running here: call current_job() from inside a task, or in a test inside `with rota.testing.fake_job():`"
+    )
 
 
 def running_job() -> CurrentJob | None:
     """Return the job that is running in this thread or coroutine, or `None` outside a job."""
-    return _current.get(None)
+    return None if THREADS_INHERIT and finished_job() else _current.get(None)
+
+
+def finished_job() -> CurrentJob | None:
+    """Return the job whose context this thread has inherited, if its task function has returned."""
+    return job if hasattr(job := _current.get(None), "_has_returned") else None
+
+
+def leave(attempt: object) -> None:
+    """Note that the attempt's task function has returned, if `THREADS_INHERIT`. Call it in the job's context."""
+    if (job := _current.get(None)) is not None and job._attempt is attempt:
+        job._has_returned = True
 
 
 def is_in_running_job(context: Context) -> bool:

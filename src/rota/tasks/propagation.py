@@ -15,6 +15,7 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
 from rota.model.batches import BATCH_NAME
 from rota.model.context_facts import METADATA, POSITIONAL, SCHEDULE, TIMEOUT
+from rota.tasks.current_job import INHERITANCE_REMEDY, THREADS_INHERIT, CurrentJob, finished_job
 
 _UNSET = object()
 
@@ -55,6 +56,8 @@ class ContextPropagator:
                 values[name] = value
         if not values:
             return None
+        if THREADS_INHERIT and (job := finished_job()) is not None:
+            _check_not_inherited(values, job)
         try:
             text = encode_json(values)
             if _fails_round_trip(values, text):
@@ -78,6 +81,15 @@ class ContextPropagator:
         for name, value in values.items():
             if (variable := self._variables.get(name)) is not None:
                 variable.set(value)
+
+
+def _check_not_inherited(values: dict[str, Any], job: CurrentJob) -> None:
+    stored = msgspec.json.decode(job._claimed.context or "{}")
+    if name := next((name for name, value in values.items() if stored.get(name, _UNSET) == value), None):
+        raise ArgumentsError(
+            f"the context variable {name} may be stale, because this thread has kept the context of job {job.id}, which has "
+            f"ended: {INHERITANCE_REMEDY}"
+        )
 
 
 def _fails_round_trip(value: object, text: bytes) -> bool:

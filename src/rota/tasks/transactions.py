@@ -14,7 +14,7 @@ from weakref import WeakValueDictionary
 from rota._utils.clock import monotonic
 from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
-from rota.errors import ConfigError, ResourceError, RotaError, StoreUnavailable
+from rota.errors import ConfigError, ResourceError, RotaError, StoreError, StoreUnavailable
 from rota.model.control import Abandon
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -30,6 +30,8 @@ from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 log = logging.getLogger("rota")
 
 _OUTAGE_SECONDS = 3600.0
+_REJECTIONS = 8
+"""How often a call is tried that the store rejects for an unknown reason. That takes about five seconds."""
 """How long the jobs of a committed transaction are offered to an unavailable store. A retry would repeat its writes."""
 
 _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
@@ -328,7 +330,7 @@ class OpenTransaction:
             self._work.fail(Abandon(f"{self.name} has committed, but the store refused a part of what it sent: {refusals[0]}"))
 
     def _send_one(self, call: Callable[[], object], give_up_at: float) -> None:
-        delay = 0.05
+        delay, rejections = 0.05, 0
         while True:
             try:
                 call.run() if isinstance(call, Deferred) else call()
@@ -336,6 +338,9 @@ class OpenTransaction:
             except StoreUnavailable as error:
                 if error.for_good or self._work.attempt.interrupted or monotonic() >= give_up_at:
                     error.add_note(f"{self.name} has committed, so a retry repeats its writes")
+                    raise
+            except StoreError:
+                if (rejections := rejections + 1) == _REJECTIONS:
                     raise
             time.sleep(delay)
             delay = min(2 * delay, 1.0)

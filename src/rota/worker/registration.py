@@ -39,7 +39,7 @@ class Registration:
         host = socket.gethostname()
         self.row = WorkerRow(
             id=primitives.worker_id(),
-            name=_storable(name) if name else f"{host}:{os.getpid()}",
+            name=storable_name(name) if name else f"{host}:{os.getpid()}",
             host=host,
             pid=os.getpid(),
             queues=None if queues is None else list(queues),
@@ -89,7 +89,7 @@ class Registration:
         return monotonic() - self.renewed_at > self.row.lease / SECOND
 
 
-def _storable(name: object) -> str:
+def storable_name(name: object) -> str:
     """Return a worker's name in a form that every store accepts. It is only a label, so it is escaped rather than refused."""
     text = name if isinstance(name, str) else str(name)
     if text.isprintable() or not re.search("[\0\ud800-\udfff]", text):

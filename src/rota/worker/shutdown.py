@@ -44,6 +44,7 @@ class Shutdown:
         at = monotonic() + release_in
         self._release_at = at if self._release_at is None else min(at, self._release_at)
         self.begun = True
+        self._ask_to_stop()  # not only in `step`: a job's program may have got the same signal
         self._begun.set()
         self.interrupt_backoff.set()
 
@@ -65,8 +66,7 @@ class Shutdown:
         release_jobs(self._slots, self._slots.take_waiting(), "the worker shuts down")
         if self.draining:
             return
-        for attempt in list(self._slots.in_flight):
-            attempt.request_stop(SHUTDOWN)
+        self._ask_to_stop()
         if not self.past_deadline():
             return
         is_over = self.past_deadline(_INTERRUPT_GRACE)
@@ -76,6 +76,10 @@ class Shutdown:
         if is_over:
             for attempt in list(self._slots.in_flight):
                 self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
+
+    def _ask_to_stop(self) -> None:
+        for attempt in [] if self.draining else list(self._slots.in_flight):
+            attempt.request_stop(SHUTDOWN)
 
     def next_at(self) -> float:
         """Return when `step` is next due."""

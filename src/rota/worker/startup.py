@@ -6,6 +6,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from contextvars import Context
 from shlex import quote
 from typing import NamedTuple
@@ -21,6 +22,7 @@ from rota.stores.base import Store, WorkerChannel
 from rota.stores.base.gates import AT_MOST_ONCE
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
+from rota.tasks.current_job import INHERITANCE_REMEDY, THREADS_INHERIT
 from rota.tasks.declaration.stored import declare
 from rota.worker.backoff import Backoff
 from rota.worker.dispatch.limits.permit_keeper import PermitKeeper
@@ -39,7 +41,12 @@ class Joined(NamedTuple):
     """Background work for limits that differ between deployed versions. The heartbeat thread runs it."""
 
 
-def join_store(app: App, registration: Registration, stopping: threading.Event) -> Joined | None:
+def join_store(
+    app: App,
+    registration: Registration,
+    stopping: threading.Event,
+    joining: Callable[[Store], AbstractContextManager[object]] = nullcontext,
+) -> Joined | None:
     """Open a dedicated store and channel and register the worker, with retries. Return `None` if it is stopped first.
 
     The store is a clone, so that heartbeats never wait for jobs that use the app's store. If only one of the two can be opened,
@@ -57,9 +64,10 @@ def join_store(app: App, registration: Registration, stopping: threading.Event) 
                 able = implements(store, "ask_workers")
                 registration.activate(replace(registration.row, takes_requests=able, quiet=registration.quiet))
                 limit_changes = _begin_limit_changes(app, store)
-                before = monotonic()
-                store.join(registration.row, app.now())
-                registration.activate(registration.row, before)
+                with joining(store):
+                    before = monotonic()
+                    store.join(registration.row, app.now())
+                    registration.activate(registration.row, before)
             except BaseException:
                 if channel is not None:
                     channel.close()
@@ -120,9 +128,9 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         ", ".join(sorted(app.tasks)) or "none",
     )
     if row.quiet:
-        log.warning(
-            "this worker is quiet like the one that it replaces: resume it with rota workers resume %s", quote(row.name)
-        )
+        log.warning("this worker is quiet on request: resume it with rota workers resume %s", quote(row.name))
+    if THREADS_INHERIT and app._propagator is not None:
+        log.warning("a pool's thread keeps the context variables of the job that starts it: %s", INHERITANCE_REMEDY)
     for warning in _warnings(app, store, row, weights):
         log.warning("%s", warning)
 

@@ -8,7 +8,7 @@ import math
 import signal
 import threading
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from datetime import timedelta
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -54,7 +54,7 @@ from rota.worker.heartbeat import Heartbeat
 from rota.worker.history import HistoryFlusher
 from rota.worker.liveness import STALL_TOLERANCE, Health, Liveness, NullLiveness
 from rota.worker.outcome_watch import OutcomeWatch
-from rota.worker.registration import Registration
+from rota.worker.registration import Registration, storable_name
 from rota.worker.reruns import RerunGuard
 from rota.worker.retention import Pruner
 from rota.worker.runners.threads import Threads
@@ -184,6 +184,7 @@ class Worker(Generic[AppT]):
         self._on_end: Callable[[], None] = lambda: None
         self._on_request: Callable[[str], None] = lambda _request: None
         """Tells a supervisor or restarter of a request, before the worker obeys it."""
+        self._joining: Callable[[Store], AbstractContextManager[object]] = nullcontext
         self._dismissed = False
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
@@ -314,6 +315,9 @@ class Worker(Generic[AppT]):
         else:
             self._set_quiet(request == WorkerRequest.QUIET)
 
+    def _supervised_by(self, name: str) -> None:
+        self._registration.activate(structs.replace(self._registration.row, supervisor=storable_name(name)))
+
     def _set_quiet(self, quiet: bool) -> None:
         """Stop claiming without disturbing the running jobs, or claim again. Any thread may call this, even before `start`."""
         self._registration.quiet = quiet
@@ -421,7 +425,7 @@ class Worker(Generic[AppT]):
             return None
         if self._prestart:
             self._threads.children.prestart(self._prestart, list(self.app.tasks.values()), self._stopping)
-        if (joined := join_store(self.app, self._registration, self._stopping)) is None:
+        if (joined := join_store(self.app, self._registration, self._stopping, self._joining)) is None:
             return None
         store, channel, limit_changes = joined
         self._store = store

@@ -5,6 +5,7 @@ Plans that are made at each run are looked at as they are then; plans that are k
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -13,6 +14,7 @@ from rota._utils.ids import new_id
 from rota.model import ClaimRequest, Completion, NewJob, State, Succeeded, WorkerRow
 from rota.stores import open_store
 from rota.stores.postgres.database import PostgresDatabase
+from rota.stores.postgres.jit import SIMPLE_QUERIES
 from rota.stores.postgres.session import Session
 from rota.stores.sql.store import SqlStore
 from support.postgres_servers import PostgresServer
@@ -106,6 +108,12 @@ def test_no_hot_query_reads_the_whole_live_table(session: Session) -> None:
         steps = plan(session, query)
         assert "Seq Scan on rota_jobs" not in steps, f"{query}:\n{steps}"
         assert "JIT:" not in steps, f"{query}:\n{steps}"
+
+
+def test_a_query_that_leaves_jit_on_is_far_too_cheap_for_it(session: Session) -> None:
+    for query in sorted(SIMPLE_QUERIES):
+        steps = kept_plan(session, query)
+        assert float(re.search(r"\.\.([\d.]+) ", steps)[1]) < 1_000, f"{query}:\n{steps}"  # jit_above_cost is 100,000
 
 
 def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Session) -> None:

@@ -53,7 +53,7 @@ def test_another_hosts_certificate_is_refused(url: str, misnamed: tuple[RedisSer
 def test_the_primary_that_a_sentinel_names_is_checked_too(misnamed: tuple[RedisServer, Sentinel]) -> None:
     server, sentinel = misnamed
     url = f"{sentinel_url(sentinel, f':{SECRET}@localhost')}?ssl_ca_certs={server.authority}"
-    with Rota(url) as app, pytest.raises(StoreUnavailable, match=r"TLS connection .* failed.*mismatch"):
+    with Rota(url) as app, pytest.raises(StoreUnavailable, match=r"is for another host .*mismatch"):
         app.send("report")
 
 

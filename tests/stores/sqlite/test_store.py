@@ -126,6 +126,12 @@ def test_a_file_on_a_network_file_system_is_warned_of_or_refused(
             eventually(lambda: warned in caplog.text)
 
 
+@pytest.mark.parametrize("kind", ["fakeowner", "ceph", "lustre"])
+def test_a_bind_mount_of_docker_desktop_and_a_cluster_file_system_are_shared(path: Path, monkeypatch, kind: str) -> None:
+    monkeypatch.setattr(filesystem, "file_system", lambda path: kind)
+    assert f"({kind})" in filesystem.warning(path)
+
+
 def test_it_works_without_a_write_ahead_log(path: Path, url: str) -> None:
     store = open_store(url, journal="delete")
     [added] = store.insert([job()])

@@ -5,6 +5,7 @@ The server compiles every query that it is allowed to (`jit_above_cost=0`), and 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Awaitable, Callable, Iterator
 from urllib.parse import urlsplit
 
@@ -13,6 +14,8 @@ import pytest
 
 from rota import Rota, State, current_job
 from rota.errors import ArgumentsError, MoveRefused, StoreError
+from rota.stores.postgres.jit import SIMPLE_QUERIES
+from rota.stores.postgres.queries import Queries
 from stores.transactions.drivers import POSTGRES, Own, driven
 from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer, StockPostgresServer
@@ -44,7 +47,7 @@ def url(server: PostgresServer) -> Iterator[str]:
 
 
 def compiled(server: PostgresServer, url: str) -> list[str]:
-    """Return the statements that were compiled in the URL's database, except those that themselves turn JIT off."""
+    """Return the statements that were compiled in the URL's database, except the simple ones and those that turn JIT off."""
     with psycopg.connect(server.url(options="-cjit=off")) as admin:
         rows = admin.execute(
             "select query from pg_stat_statements join pg_database on pg_database.oid = dbid"
@@ -56,7 +59,13 @@ def compiled(server: PostgresServer, url: str) -> list[str]:
         "::integer is null or pg_backend_pid()",
         "select set_config($1, $2, $3), set_config($4, $5, $6)",
     )
-    return [query for (query,) in rows if not any(switch in query for switch in switches)]
+    simple = {words(Queries("public")[name].text.decode()) for name in SIMPLE_QUERIES}
+    return [query for (query,) in rows if not any(switch in query for switch in switches) and words(query) not in simple]
+
+
+def words(query: str) -> frozenset[str]:
+    """The names in a statement that neither a driver's casts nor the server's placeholders for constants change."""
+    return frozenset(re.findall("[a-z]+_[a-z_]+|needs|version", re.sub("'[^']*'", "", query)))
 
 
 def use_everything(app: Rota) -> None:

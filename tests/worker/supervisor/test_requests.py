@@ -42,3 +42,58 @@ def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last
     app.stop_workers("*")
     assert (supervisor.wait(), app.workers()) == (0, [])
     assert "ERROR" not in supervisor.log
+
+
+GATE = """
+with open(LEDGER + ".importing", "a") as told:
+    told.write("x")
+while os.path.exists("slow"):
+    time.sleep(0.01)
+"""
+
+
+@pytest.mark.parametrize(("name", "processes"), [("*", 1), ("w", 2)])
+def test_a_request_reaches_a_worker_that_is_restarting(yard, name: str, processes: int) -> None:
+    app, importing = yard.app, yard.folder / "ledger.importing"
+    with (yard.folder / "shop.py").open("a") as module:
+        module.write(GATE)
+    app.quiet_workers("*")  # before the supervisor, and so not meant for it
+    yard.start("--processes", str(processes), "--name", "w")
+    pid = yard.working(processes)[0]
+    assert {(row.supervisor, row.quiet) for row in app.workers()} == {("w", False)}
+    (yard.folder / "slow").touch()
+    os.kill(pid, signal.SIGKILL)
+    eventually(lambda: len(importing.read_text()) > processes)
+    app.store.leave(next((row.id for row in app.workers() if row.pid == pid), "gone"))
+    app.quiet_workers(name, wait=True, timeout=PATIENCE)
+    job = app.named("quick").enqueue()
+    (yard.folder / "slow").unlink()
+    *_, new = eventually(lambda: [row.quiet for row in app.workers()] == [True] * processes and app.workers())
+    assert states(job) == ["queued"]
+    app.resume_workers(new.id, wait=True, timeout=PATIENCE)
+    assert job.wait(PATIENCE).status == "succeeded"
+    os.kill(new.pid, signal.SIGKILL)
+    assert app.named("quick").enqueue().wait(PATIENCE).status == "succeeded"
+
+
+PROGRAM = """
+def convert() -> None:
+    import subprocess
+
+    subprocess.run(["sh", "-c", "touch $$.program; exec sleep 60"], check=True)
+
+
+app.task(name="in_thread", max_attempts=1)(convert)
+app.task(name="isolated", max_attempts=1, isolated=True)(convert)
+"""
+
+
+def test_a_signal_to_every_process_uses_no_attempt_even_if_the_programs_get_it_first(yard) -> None:
+    with (yard.folder / "shop.py").open("a") as module:
+        module.write(PROGRAM)
+    supervisor = yard.start("--processes", "1")
+    jobs = [yard.app.named(name).using(max_attempts=1).enqueue() for name in ("in_thread", "isolated")]
+    eventually(lambda: len(list(yard.folder.glob("*.program"))) == 2)
+    for process in reversed(supervisor.processes()):
+        process.terminate()
+    assert (supervisor.stopped(), states(*jobs)) == (0, ["queued", "queued"])

@@ -30,6 +30,7 @@ from rota.worker.shutdown import ensure_exit
 from rota.worker.startup import declared_queues
 from rota.worker.supervisor import Supervisor, SupervisorConfig
 from rota.worker.supervisor.pipe import SupervisorPipe
+from rota.worker.supervisor.requests import MissedRequests
 from rota.worker.supervisor.rolling_restart import MEASURABLE
 from rota.worker.supervisor.systemd import Announcer, Notifier
 
@@ -339,6 +340,10 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
         pipe.report(worker.health, worker.burst)
         pipe.share_quiet(worker._set_quiet)
         worker._on_request = pipe.requested
+        if pipe.supervisor is not None:
+            missed = MissedRequests(pipe, worker._obey)
+            worker._supervised_by(pipe.supervisor)
+            worker._joining, worker._on_request = missed.joining, missed.requested
         pipe.attach(worker, worker.expire_worker)
     elif "NOTIFY_SOCKET" in os.environ:
         worker.liveness = Announcer(Notifier())

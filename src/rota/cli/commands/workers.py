@@ -41,6 +41,7 @@ COLUMNS = (
     Column("memory", right=True, drop=3),
     Column("cpu", right=True, drop=2),
 )
+_SUPERVISOR = name_column("supervisor", drop=3)
 _JOBS = (
     Column("job"),
     name_column("task"),
@@ -90,7 +91,7 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
         worker_cells(worker, now) | {"jobs": jobs_cell(_job_count(worker, running))} | _usage_cells(usage.get(worker.id))
         for worker in known
     ]
-    write_table(COLUMNS, rows)
+    write_table((*COLUMNS, _SUPERVISOR) if any(worker.supervisor for worker in known) else COLUMNS, rows)
     if running:
         echo()
         names = {worker.id: worker.name for worker in known}
@@ -104,8 +105,9 @@ def _request_command(request: WorkerRequest, summary: str, details: str, until: 
     """Add the command that makes this request."""
     text = f"""{summary} {details}
 
-    NAME is a worker's name or id. A worker obeys with its next heartbeat: within a second if it is busy or quiet, and otherwise
-    within a third of its lease. If one takes no requests, such as that of `drain`, this asks the others and fails.
+    NAME is a worker's name or id, or a supervisor's name. A worker obeys with its next heartbeat: within a second if it is busy
+    or quiet, and otherwise within a third of its lease. So do the workers that a running supervisor starts later. If one takes
+    no requests, such as that of `drain`, this asks the others and fails.
 
     \b
     Examples:
@@ -159,6 +161,7 @@ def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
         "worker": Cell(worker.name, bold=True),
         "host": worker.host,
         "pid": str(worker.pid),
+        "supervisor": worker.supervisor or "-",
         "queues": _queues(worker),
         "slots": ", ".join([str(worker.concurrency), *(f"{queue}={own}" for queue, own in worker.queue_slots.items())]),
         "since": elapsed(worker.started_at, now),

@@ -23,6 +23,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
+from rota._utils.os_signals import is_terminated
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import Attempt
@@ -57,7 +58,7 @@ _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
 class ChildDied(Exception):
     """The isolated process is gone: it was killed, crashed, or called `os._exit`."""
 
-    exit_code: int | None = None
+    returncode: int | None = None
 
 
 class StopSignal(Struct, frozen=True):
@@ -132,7 +133,7 @@ class Child:
             end = self._send(attempt, start_deadline, given)
             asked_to_stop = False
             while end is None:
-                if attempt.stop is not None and not asked_to_stop and self._pipe is not None:
+                if attempt.stop is not None and not (asked_to_stop or attempt.interrupted) and self._pipe is not None:
                     asked_to_stop = True
                     with suppress(OSError):  # it has died, perhaps after its last message
                         self._pipe.send(STOP)
@@ -390,7 +391,7 @@ class Child:
             outcome = None  # it is the effect of the signal
         return conclude(attempt, end) if outcome is None else outcome
 
-    def _died(self, attempt: Attempt, reason: EOFError | OSError) -> Raised:
+    def _died(self, attempt: Attempt, reason: EOFError | OSError) -> End:
         exit_code = None
         if self._process is None:
             cause = f"could not be started: {reason}"
@@ -400,7 +401,9 @@ class Child:
             self.kill()
         prefix = INTERRUPTED_PREFIX if attempt.task.at_most_once else ""
         error = ChildDied(f"{prefix}worker lost: the isolated process {cause}")
-        error.exit_code = exit_code
+        error.returncode = exit_code
+        if is_terminated(error) and attempt.is_stopped_by(error):  # a process that is starting has no handler yet
+            return classify_error(attempt, error)
         return Raised(error, failure_of(error))
 
 

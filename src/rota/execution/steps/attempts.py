@@ -92,7 +92,7 @@ class StepAttempts:
         `transactions` is `StepResources.after_error`. Only leaving the task function rolls back a transaction around the step.
         """
         run, call = self._run, self._call
-        if self._options is None or is_for_job(error) or run.attempt.interrupted or run.attempt.stop_noticed or call.halted:
+        if self._options is None or is_for_job(error) or call.halted or run.attempt.is_stopped_by(error):
             return False
         must_roll_back, is_locked = await transactions()
         timed_out, self._timed_out = self._timed_out, None

@@ -19,7 +19,7 @@ from rota.codec import Signature
 from rota.codec.steps.arguments import StepArguments
 from rota.codec.steps.error_classes import Watched
 from rota.codec.steps.errors import SavedError, restore_error
-from rota.errors import StoreError, StoreUnavailable
+from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
 from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
@@ -40,6 +40,8 @@ _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
 """The same while the store cannot be read either."""
+_REJECTED_SECONDS = 5.0
+"""The same while the store can be read but rejects the write for an unknown reason."""
 _BUSY_SECONDS = 60.0
 """How long a run waits for a branch that is busy outside steps."""
 
@@ -49,7 +51,6 @@ class StepAttempt(Owner, Protocol):
 
     task: Task[..., Any, Any]
     worker: str
-    stop_noticed: bool
     started: int | None
     ended: int | None
     deadline: float | None
@@ -64,6 +65,7 @@ class StepAttempt(Owner, Protocol):
     @property
     def may_be_overtaken(self) -> bool: ...
     def must_stop(self) -> bool: ...
+    def is_stopped_by(self, error: BaseException) -> bool: ...
     def overrun(self, reason: str, is_saved: bool) -> None: ...
     def notice_stop(self) -> None: ...
     def disown(self) -> None: ...
@@ -278,16 +280,18 @@ class Run:
             try:
                 held = write()
                 break
-            except StoreUnavailable as error:
+            except SchemaMismatch as error:
+                self.fail(error)
+            except StoreError as error:
                 if self.attempt.interrupted:
                     self.stop(error)
                 if not self._is_readable():
                     locked_since = monotonic()
-                now = monotonic()
-                if error.for_good or now >= locked_since + _SAVE_SECONDS or now >= began + _OUTAGE_SECONDS:
+                patience = _REJECTED_SECONDS
+                if isinstance(error, StoreUnavailable):
+                    patience = -math.inf if error.for_good else _SAVE_SECONDS
+                if monotonic() >= min(locked_since + patience, began + _OUTAGE_SECONDS):
                     self.fail(error)
-            except StoreError as error:
-                self.fail(error)
             time.sleep(wait)
             wait = min(wait * 2, 1.0)
         if not held:
@@ -401,7 +405,7 @@ class Run:
         )
 
     def _is_readable(self) -> bool:
-        with suppress(StoreUnavailable):
+        with suppress(StoreError):
             self.client.workflow_store().links(self.job.id, 1, AFTER)
             return True
         return False

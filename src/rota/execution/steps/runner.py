@@ -708,7 +708,7 @@ class Steps:
         try:
             yield
         except Exception as error:
-            if self._run.attempt.interrupted or self._run.attempt.stop_noticed:
+            if self._run.attempt.is_stopped_by(error):
                 self._run.stop(error)
             if not (call.halted and self.halt):
                 self._free_block()

@@ -7,6 +7,7 @@ from hashlib import blake2b
 RESUMED, WORKERS = "resumed", "workers"
 """When queues were resumed, and the names of workers."""
 USAGE, STACK_REQUESTS, STACKS, DECLARATIONS = "usage", "stack-requests", "stacks", "declarations"
+SUPERVISOR_REQUESTS = "supervisor-requests"
 """The series about live workers, which a transfer leaves behind."""
 STREAKS, STREAKS_VERSION = "streaks", "streaks-version"
 """One row for each task, and the row that every change of them swaps; see `rota.rules.history.streaks`."""

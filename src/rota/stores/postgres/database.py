@@ -336,15 +336,21 @@ class PostgresDatabase:
             return linker.link(session.run, restore_order(list(jobs), by_key, results) if by_key else results)
 
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:
-        """Run a transaction, and retry it after a deadlock or serialization failure, which leaves nothing changed."""
+        """Run a transaction, and retry it after an error that leaves nothing changed and is likely to pass at once.
+
+        A connection may still lead to the server that was the primary before a failover. A new one gets one try.
+        """
         self.open()
+        reconnected = False
         for left in reversed(range(tries)):
             try:
                 with self._pool.session(self._queries, plan_mode) as session:
                     session.lock_timeout = self._lock_timeout
                     return func(session)
             except StoreUnavailable as error:
-                if not left or not isinstance(
+                if left and not reconnected and isinstance(error.__cause__, psycopg.errors.ReadOnlySqlTransaction):
+                    reconnected = True
+                elif not left or not isinstance(
                     error.__cause__, psycopg.errors.DeadlockDetected | psycopg.errors.SerializationFailure
                 ):
                     raise

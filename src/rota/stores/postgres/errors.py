@@ -221,6 +221,10 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
         case "P0":  # raised by a trigger; the context lines add nothing
             message = str(error).splitlines()[0]
             return parse_error(message) or StoreError(f"Postgres at {location} refused a change: {message}")
+        case _ if state and _ends_connection(error):
+            return StoreUnavailable(
+                f"Postgres at {location}, or a pooler before it, closed the connection ({detail}): wait, or check its log"
+            )
         case "XX":
             return StoreError(f"Postgres at {location} reported corruption or an internal error ({detail}): check its log")
         case "" if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
@@ -229,6 +233,12 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
             )
         case _:
             return StoreError(f"Postgres at {location} refused a query: {detail}")
+
+
+def _ends_connection(error: psycopg.Error) -> bool:
+    """Poolers choose their own SQLSTATE for an outage, such as that of an internal error, and may omit the severity."""
+    severity = error.diag.severity_nonlocalized or error.diag.severity
+    return severity in {"FATAL", "PANIC"} or isinstance(error.__cause__, psycopg.OperationalError)
 
 
 def _match_message(detail: str, location: str, patterns: tuple[ErrorPattern, ...]) -> StoreError | None:

@@ -3,6 +3,8 @@
 Postgres compiles a query on every execution once its estimated cost exceeds `jit_above_cost`. That takes up to seconds, and
 Rota's queries run for a millisecond. A direct connection has `jit` off for its session (see `pool.py`). Behind a transaction
 pooler and on the caller's connection the session is shared, so the setting is local to the transaction.
+
+Amazon RDS Proxy stops sharing a connection that changes a setting, so a plain enqueue changes none.
 """
 
 from __future__ import annotations
@@ -26,16 +28,31 @@ QUERIES = {
 POOLED_SETTINGS: Final = "select set_config('jit', 'off', true), set_config('extra_float_digits', '3', true)"
 """Starts each transaction behind a pooler. It also keeps the server from rounding the floats that it returns."""
 
+SIMPLE_QUERIES: Final = frozenset({"insert_one", "declared", "tables", "server_identity", "may", "version", "needs"})
+"""The queries of a process that enqueues single jobs. They cost far too little to be compiled, and return no floats."""
+
 
 def without_jit(steps: Steps[T]) -> Steps[T]:
-    """Run the steps with JIT off, then restore the setting for the rest of the caller's transaction."""
-    if not (yield JIT_OFF, {}):
-        return (yield from steps)
+    """Turn JIT off before the first step that needs it, and restore it for the rest of the caller's transaction."""
+    was_on: bool | None = None
     try:
-        result = yield from steps
+        call = next(steps)
+        while True:
+            try:
+                if was_on is None and call[0] not in SIMPLE_QUERIES:
+                    was_on = bool((yield JIT_OFF, {}))
+                rows = yield call
+            except Exception as error:  # noqa: BLE001  # the steps handle it or raise it again
+                call = steps.throw(error)
+            else:
+                call = steps.send(rows)
+    except StopIteration as end:
+        result: T = end.value
     except Exception:
-        with suppress(Exception):  # an aborted transaction rejects this, and its rollback restores the setting
-            yield JIT_ON, {}
+        if was_on:
+            with suppress(Exception):  # an aborted transaction rejects this, and its rollback restores the setting
+                yield JIT_ON, {}
         raise
-    yield JIT_ON, {}
+    if was_on:
+        yield JIT_ON, {}
     return result

@@ -23,7 +23,7 @@ from rota._utils.wakeup import ready
 from rota.stores.base.dialect import Call, Row
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.errors import NoReply
-from rota.stores.postgres.jit import JIT_OFF, POOLED_SETTINGS
+from rota.stores.postgres.jit import JIT_OFF, POOLED_SETTINGS, SIMPLE_QUERIES
 from rota.stores.postgres.queries import Queries, Query
 
 _DONE = pq.ExecStatus.PIPELINE_SYNC
@@ -148,7 +148,8 @@ class Pipeline:
     def send_encoded(self, encoded: Sequence[EncodedCall]) -> None:
         """Like `send`, for calls that are already encoded."""
         libpq = self._libpq
-        if self.pooled and libpq.transaction_status not in _IN_TRANSACTION:
+        begins = self.pooled and libpq.transaction_status not in _IN_TRANSACTION
+        if begins and not SIMPLE_QUERIES.issuperset(name for name, _, _ in encoded):
             # BEGIN stays first: it cannot choose an isolation level once a query has run.
             start = 1 if encoded and encoded[0][0] == "begin" else 0
             encoded = [*encoded[:start], _JIT_OFF, *encoded[start:]]
@@ -330,6 +331,6 @@ class FatalNotice:
         self.error: psycopg.Error | None = None
 
     def __call__(self, notice: psycopg.errors.Diagnostic) -> None:
-        if notice.severity_nonlocalized == "FATAL" and notice.sqlstate is not None:
+        if (notice.severity_nonlocalized or notice.severity) == "FATAL" and notice.sqlstate is not None:
             with suppress(KeyError):  # a SQLSTATE that psycopg does not know
                 self.error = psycopg.errors.lookup(notice.sqlstate)(notice.message_primary or "")

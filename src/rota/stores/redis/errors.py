@@ -28,6 +28,9 @@ def _known_error(pattern: str, template: str, transient: bool = True) -> KnownEr
 
 _LOGIN_REJECTED = "Redis at {location} rejected the credentials ({detail}): check the user and password in the URL"
 
+_READ_ONLY = re.compile(r"\bREADONLY\b")
+_NAME_MISMATCH = re.compile(r"(IP address|Hostname) mismatch")
+
 _KNOWN = (
     _known_error(
         # Must be first: the driver appends each Sentinel's error, which may match any other pattern.
@@ -40,7 +43,11 @@ _KNOWN = (
         "Redis at {location} is out of memory ({detail}): raise its maxmemory, or delete old jobs with `rota purge`",
     ),
     _known_error(
-        r"\bREADONLY\b",
+        r"(?i)\b(requests?|commands?|bandwidth|connections?|rate) (limit )?exceeded|quota exceeded",
+        "Redis at {location} has reached a limit of its provider ({detail}): wait, or raise the limit of your plan",
+    ),
+    _known_error(
+        _READ_ONLY.pattern,
         "Redis at {location} is a read-only replica ({detail}): point the URL at the primary, or at its Sentinels "
         "with redis+sentinel://",
     ),
@@ -122,6 +129,11 @@ _KNOWN = (
         "a TLS file in the URL of Redis at {location} does not exist ({detail}): correct ssl_ca_certs, ssl_certfile "
         "or ssl_keyfile in the URL",
         transient=False,
+    ),
+    _known_error(
+        _NAME_MISMATCH.pattern,
+        "the certificate of Redis at {location} is for another host ({detail}): put one of its names in the URL, or add "
+        "ssl_check_hostname=false to accept any certificate of a trusted authority",
     ),
     _known_error(
         r"(?i)\bSSL:|\[SSL|\[X509|certificate verify|wrong version number|certificate is not valid",
@@ -284,6 +296,16 @@ _CODES: tuple[tuple[type[Exception], str], ...] = (
 def error_code(error: BaseException | None) -> str:
     """Return the first word of a server's error reply, such as `MOVED`, whichever of them the driver has classes for."""
     return f"{_code(error)}{error}".partition(" ")[0] if isinstance(error, redis.ResponseError) else ""
+
+
+def is_read_only(error: BaseException | None) -> bool:
+    """Return whether a replica has rejected a write. Redis 6.2 puts the code inside the error of a script."""
+    return isinstance(error, redis.ResponseError) and _READ_ONLY.search(f"{_code(error)}{error}") is not None
+
+
+def is_name_mismatch(error: redis.RedisError) -> bool:
+    """Return whether a trusted certificate does not cover the host that was asked for."""
+    return _NAME_MISMATCH.search(str(error)) is not None
 
 
 def _code(error: Exception) -> str:

@@ -20,7 +20,7 @@ from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.redis.cluster import Cluster
 from rota.stores.redis.connection import Connection
-from rota.stores.redis.errors import error_code, redact, translate
+from rota.stores.redis.errors import error_code, is_name_mismatch, is_read_only, redact, translate
 from rota.stores.redis.url import Address, Node
 from rota.stores.shared.errors import ErrorTranslator
 from rota.stores.shared.lifecycle import at_exit
@@ -53,6 +53,8 @@ class Connections:
         self._max_size = max_size
         self._name: str | None = "rota"
         """The name in `CLIENT LIST`; `None` once the server has refused `CLIENT SETNAME`."""
+        self._certified_as: dict[Node | None, str] = {}
+        """For a node whose certificate does not cover its announced address, the host of the URL that it does cover."""
         self.location = address.location
         self.errors: ErrorTranslator[redis.RedisError] = ErrorTranslator(redis.RedisError, self.translate_error)
         """Translates errors on connections that are not borrowed from the pool."""
@@ -70,13 +72,17 @@ class Connections:
         """Run an exchange on a borrowed connection. On a cluster, repeat it while its slot moves, up to the reply timeout.
 
         `ASK` is never followed: a script declares only the base key, so the target would run it on part of the store.
+        A connection may still lead to the server that was the primary before a failover. A new one gets one try.
         """
-        deadline, delay = None, _MIN_REDIRECT_DELAY
+        deadline, delay, reconnected = None, _MIN_REDIRECT_DELAY, False
         while True:
             try:
                 with PooledConnection(self) as connection:
                     return exchange(connection)
             except StoreUnavailable as error:
+                if not reconnected and is_read_only(error.__cause__):
+                    reconnected = True
+                    continue
                 if self.cluster is None or error_code(error.__cause__) not in _REDIRECTS:
                     raise
                 deadline = deadline or monotonic() + self._waits.reply
@@ -106,7 +112,7 @@ class Connections:
             connection.close()
 
     def translate_error(self, error: redis.RedisError) -> StoreError:
-        if error_code(error) in ("READONLY", "MOVED", "CLUSTERDOWN"):
+        if error_code(error) in ("MOVED", "CLUSTERDOWN") or is_read_only(error):
             self.close()  # another node may be the primary now, and only a new connection can reach it
         elif isinstance(error, redis.TimeoutError):
             self.close()  # the idle connections have probably gone silent too
@@ -137,19 +143,38 @@ class Connections:
             self._pool.discard()
 
     def _open(self, node: Node | None) -> Connection:
-        """Connect to this node, or without one to the Unix socket."""
+        """Connect to this node, or without one to the Unix socket.
+
+        A node that a cluster has announced may show the certificate of a host in the URL instead of its own.
+        """
+        hosts = () if self.cluster is None or node in self._address.hosts else (host for host, _ in self._address.hosts)
+        mismatches = []
+        for host in dict.fromkeys([self._certified_as.get(node), None, *hosts]):
+            try:
+                connection = self._open_as(node, host)
+            except redis.ConnectionError as error:
+                if not is_name_mismatch(error):
+                    raise
+                mismatches.append(error)
+            else:
+                if host is not None:
+                    self._certified_as[node] = host
+                return connection
+        raise mismatches[0]
+
+    def _open_as(self, node: Node | None, certified_as: str | None) -> Connection:
         name = self._name
         try:
-            return Connection(self._build(node, name), self._waits.reply, self.location)
+            return Connection(self._build(node, name, certified_as), self._waits.reply, self.location)
         except redis.ResponseError as error:
             if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
                 raise
         # ACLs, proxies and hosted servers each refuse the name in other words. Any other cause fails again here.
-        connection = Connection(self._build(node, None), self._waits.reply, self.location)
+        connection = Connection(self._build(node, None, certified_as), self._waits.reply, self.location)
         self._name = None
         return connection
 
-    def _build(self, node: Node | None, name: str | None) -> AbstractConnection:
+    def _build(self, node: Node | None, name: str | None, certified_as: str | None) -> AbstractConnection:
         address, timeouts = self._address, self._waits
         settings: dict[str, Any] = {
             "db": address.db,
@@ -165,12 +190,13 @@ class Connections:
             settings.pop("socket_connect_timeout")
             return redis.UnixDomainSocketConnection(path=address.path, **settings)  # type: ignore[no-untyped-call, abstract]
         settings |= {"socket_keepalive": True, "socket_keepalive_options": _keepalive()}
-        kind: type[AbstractConnection] = redis.Connection
-        if address.tls is not None:
-            kind = redis.SSLConnection
-            settings |= _tls(address.tls)
-        host, port = node
-        return kind(host=host, port=port, **settings)  # type: ignore[call-arg]  # both classes take a host and a port
+        settings["host"], settings["port"] = node
+        if address.tls is None:
+            return redis.Connection(**settings)  # type: ignore[no-untyped-call]
+        settings |= _tls(address.tls)
+        connection = _TlsConnection(**settings)
+        connection.certified_as = certified_as
+        return connection
 
     def _primary(self) -> Node:
         """Ask the Sentinels for the address of the current primary."""
@@ -193,6 +219,21 @@ class Connections:
         finally:
             for client in sentinels.sentinels:
                 client.close()
+
+
+class _TcpConnection(redis.Connection):
+    certified_as: str | None = None
+    """The name that the certificate must cover, if that is not `host`."""
+
+    def _connect(self) -> socket.socket:
+        """The method that each of the driver's connection classes implements. TLS then verifies `host`."""
+        connected: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
+        self.host: str = self.certified_as or self.host
+        return connected
+
+
+class _TlsConnection(redis.SSLConnection, _TcpConnection):
+    """The driver has no setting for the name to verify."""
 
 
 class PooledConnection:

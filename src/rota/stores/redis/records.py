@@ -133,10 +133,10 @@ _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Mi
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
 _Registered = tuple[
     str, list[Any], Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str,
-    tuple[bool, str | None, bool], dict[str, int] | None,
+    tuple[bool, str | None, bool], dict[str, int] | None, str | None,
 ]  # fmt: skip
 """[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON,
-[takes requests, request, quiet], slots by queue]"""
+[takes requests, request, quiet], slots by queue, supervisor]"""
 _workers = msgpack.Decoder(list[_Registered]).decode
 _version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None, str | None]).decode
@@ -420,9 +420,10 @@ def workers(reply: bytes) -> list[WorkerRow]:
     rows = [
         WorkerRow(
             id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept),
-            *steering, slots or {},
+            *steering, slots or {}, supervisor,
         )
-        for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering, slots in _workers(reply)
+        for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering, slots, supervisor
+        in _workers(reply)
         for values in [cast(_Worker, known(row, _Worker))]
     ]  # fmt: skip
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))

@@ -368,6 +368,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "takes_requests": worker.takes_requests,
         "quiet": worker.quiet,
         "queue_slots": as_json(worker.queue_slots) if worker.queue_slots else None,
+        "supervisor": worker.supervisor,
         "now": now,
     }
 

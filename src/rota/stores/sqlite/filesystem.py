@@ -10,8 +10,11 @@ from pathlib import Path
 from rota.errors import ConfigError
 
 _SHARED = frozenset(
-    {"nfs", "nfs4", "cifs", "smb", "smb2", "smb3", "smbfs", "ncpfs", "afs", "9p", "vboxsf", "vmhgfs", "prl_fs", "virtiofs"}
+    {"nfs", "nfs4", "cifs", "smb", "smb2", "smb3", "smbfs", "ncpfs", "afs", "coda", "davfs"}
+    | {"ceph", "lustre", "gpfs", "beegfs", "gfs2", "ocfs2", "panfs", "pvfs2", "wekafs"}
+    | {"9p", "vboxsf", "vmhgfs", "prl_fs", "virtiofs", "fakeowner", "drvfs"}
 )
+"""Network and cluster file systems, and the host's folders in a virtual machine. Docker Desktop's are `fakeowner`."""
 
 _MIN_FREE = 4 * 1024 * 1024
 """The free bytes below which a disk counts as full. The write-ahead log grows about this much between checkpoints."""

@@ -171,18 +171,30 @@ class Completer:
         while outcomes:
             attempt, outcome = outcomes[0]
             try:
-                completion = self.completion(attempt, outcome)
-                result = self._store.finish(worker, [completion], None, self._app.now())
+                completion, counted = self._write(worker, attempt, outcome)
             except StoreUnavailable:
                 raise
-            except Exception as error:
-                log.exception("the outcome of job %s could not be stored", attempt.job.id)
-                completion = self.completion(attempt, fallback_outcome(outcome, error))
-                result = self._store.finish(worker, [completion], None, self._app.now())
+            except Exception:  # noqa: BLE001
+                completion, counted = self._write_again(worker, attempt, outcome)
             outcomes.pop(0)
             self.note_error()  # the failed batch may have been written
-            self.report([(attempt, outcome)], [completion], result.counted)
+            self.report([(attempt, outcome)], [completion], counted)
         del self.pending[worker]
+
+    def _write(self, worker: str, attempt: Attempt, outcome: Outcome) -> tuple[Completion, frozenset[str]]:
+        completion = self.completion(attempt, outcome)
+        return completion, self._store.finish(worker, [completion], None, self._app.now()).counted
+
+    def _write_again(self, worker: str, attempt: Attempt, outcome: Outcome) -> tuple[Completion, frozenset[str]]:
+        """The outcome is to blame, and is replaced, only if the store rejects it just after it has taken another write."""
+        self._store.beat(worker, [], self._app.now())
+        try:
+            return self._write(worker, attempt, outcome)
+        except StoreUnavailable:
+            raise
+        except Exception as error:
+            log.exception("the outcome of job %s could not be stored", attempt.job.id)
+            return self._write(worker, attempt, fallback_outcome(outcome, error))
 
     def report(self, outcomes: list[EndedAttempt], completions: list[Completion], counted: frozenset[str]) -> None:
         """Report written outcomes to the history, hooks and the log, and warn about those that the store rejected."""

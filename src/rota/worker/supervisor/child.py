@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 
 from msgspec import Struct
@@ -16,7 +16,7 @@ from msgspec import Struct
 from rota._utils.clock import monotonic
 from rota._utils.health import Health
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
-from rota.worker.supervisor.pipe import QUIET_VARIABLE, VARIABLE
+from rota.worker.supervisor.pipe import QUIET_VARIABLE, REQUESTS_VARIABLE, VARIABLE
 
 _END = b"\x04\n"
 """End marker for the reader thread. The supervisor writes it after the child's last message; no child sends it."""
@@ -52,14 +52,14 @@ class Child:
         command: Sequence[str],
         folder: str,
         post: Callable[[Received | Exited], None],
-        quiet: bool = False,
+        variables: Mapping[str, str] | None = None,
     ) -> None:
         self.number = number
         self._name = name
         self._post = post
         child_in, self._to_child, self._from_child, self._child_out = _pipes()
         try:
-            self._process = _spawn(command, folder, (child_in, self._child_out), name, quiet)
+            self._process = _spawn(command, folder, (child_in, self._child_out), name, variables or {})
         except BaseException:
             for end in (self._to_child, self._from_child, self._child_out):
                 os.close(end)
@@ -239,12 +239,10 @@ def _pipes() -> tuple[int, int, int, int]:
 
 
 def _spawn(
-    command: Sequence[str], folder: str, ends: tuple[int, int], name: str | None, quiet: bool
+    command: Sequence[str], folder: str, ends: tuple[int, int], name: str | None, variables: Mapping[str, str]
 ) -> subprocess.Popen[bytes]:
     """Start the command in a new process that inherits these two pipe ends and no other open file."""
-    environment = {key: value for key, value in os.environ.items() if key not in _SYSTEMD}
-    if quiet:
-        environment[QUIET_VARIABLE] = "1"
+    environment = {key: value for key, value in os.environ.items() if key not in _SYSTEMD} | dict(variables)
     if sys.platform == "win32":
         import msvcrt
 
@@ -281,6 +279,12 @@ class Slot:
         """Ids of dead workers that have not been reported to a live process."""
         self.quiet = False
         """Whether an operator has asked its worker to be quiet. Its next process then starts quiet."""
+        self.seen = ""
+        """See `SupervisorPipe.seen`. Empty until a worker of the supervisor has reached the store."""
+
+    def variables(self, supervisor: str) -> dict[str, str]:
+        """Return the environment variables that tell its next process about requests."""
+        return {REQUESTS_VARIABLE: f"{self.seen},{supervisor}", **({QUIET_VARIABLE: "1"} if self.quiet else {})}
 
     @property
     def children(self) -> list[Child]:

@@ -26,7 +26,7 @@ class SupervisorConfig(Struct, frozen=True):
     command: Sequence[str]
     processes: int = 1
     name: str | None = None
-    """Prefix of the process names, which end in the process's number."""
+    """The supervisor's name, and the prefix of the process names, which end in the process's number."""
     shutdown_timeout: float = 30.0
     grace: float = 10.0
     """Time beyond the shutdown timeout after which a process is killed."""

@@ -2,7 +2,7 @@
 
 Pipes work on every platform, and end of file shows a child that its supervisor is gone, whatever the cause. Each message is a
 line. From the child: `alive`, `led`, `beat`, `joined ID`, `ended N`, `live [PROBLEM]`, `failing PROBLEM`, `burst STATE`,
-`request REQUEST`. To the child: `stop [drain]`, `now`, `dead ID`, `finish`, `quiet`, `resume`.
+`request REQUEST`, `seen TIME`. To the child: `stop [drain]`, `now`, `dead ID`, `finish`, `quiet`, `resume`, `seen TIME`.
 `led` is the dispatcher's liveness signal, and `beat` is the heartbeat thread's.
 """
 
@@ -27,6 +27,8 @@ VARIABLE = "ROTA_SUPERVISED"
 """The environment variable that marks `rota worker` as supervised: its two pipe ends and its name, comma-separated."""
 QUIET_VARIABLE = "ROTA_SUPERVISED_QUIET"
 """Set if the worker replaces a quiet one. A command on the pipe could arrive after its first claim."""
+REQUESTS_VARIABLE = "ROTA_SUPERVISED_REQUESTS"
+"""`SupervisorPipe.seen`, which may be empty, and the supervisor's name, comma-separated."""
 _INTERVAL = 1.0
 """Minimum seconds between two liveness signals of the same kind."""
 
@@ -65,6 +67,11 @@ class SupervisorPipe:
         self._expire_worker: Callable[[str], None] | None = None
         self._dead: list[str] = []
         self._quiet = os.environ.pop(QUIET_VARIABLE, None) is not None
+        seen, _, supervisor = os.environ.pop(REQUESTS_VARIABLE, "").partition(",")
+        self.supervisor = supervisor or None
+        """The supervisor's name. One of an earlier release has none."""
+        self.seen = int(seen) if seen else None
+        """The time of the last stored request that the worker's slot has dealt with."""
         self._set_quiet: Callable[[bool], None] = lambda _quiet: None
         self._burst: Burst | None = None
         self._health: Callable[[], Health] | None = None
@@ -99,6 +106,10 @@ class SupervisorPipe:
     def requested(self, request: str) -> None:
         """Tell the supervisor of an operator's request."""
         self._send(b"request " + request.encode())
+
+    def note_seen(self, at: int) -> None:
+        self.seen = at
+        self._send(b"seen %d" % at)
 
     def report(self, health: Callable[[], Health], burst: Burst | None) -> None:
         """Send changes of the worker's health and burst state, and let the supervisor decide when the burst may end."""
@@ -161,6 +172,8 @@ class SupervisorPipe:
                         with self._lock:
                             self._quiet = word == "quiet"
                             self._set_quiet(self._quiet)
+                    case "seen" if self.seen is None:
+                        self.seen = int(rest)
                     case "dead":
                         self._report_dead(rest)
                     case _:  # a command from a newer supervisor

@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 import os
 import signal
+import socket
 import sys
 from pathlib import Path
 from queue import Empty, SimpleQueue
@@ -50,6 +51,7 @@ class Supervisor:
 
     def __init__(self, config: SupervisorConfig) -> None:
         self._config = config
+        self._name = config.name or f"{socket.gethostname()}:{os.getpid()}"
         self._events: SimpleQueue[Event] = SimpleQueue()
         now = monotonic()
         self._slots = [
@@ -147,6 +149,8 @@ class Supervisor:
                     self._joined(child)
                 elif word == "request" and child not in self._leaving and not self._signals:
                     self._requested(self._slot_by_number[child.number], child, rest)
+                elif word == "seen":
+                    self._seen(self._slot_by_number[child.number], rest)
             case Exited(child):
                 self._exited(child)
             case FilesChanged(files):
@@ -159,7 +163,7 @@ class Supervisor:
         config = self._config
         slot.start_at = None
         try:
-            child = Child(slot.number, slot.name, config.command, self._folder, self._events.put, slot.quiet)
+            child = Child(slot.number, slot.name, config.command, self._folder, self._events.put, slot.variables(self._name))
         except OSError as error:
             slot.deaths += 1
             slot.start_at = monotonic() + 1.0
@@ -215,6 +219,14 @@ class Supervisor:
                 self._restarted()
             if not self._slots:
                 self._stop()
+
+    def _seen(self, slot: Slot, at: str) -> None:
+        """The first report also counts for the slots whose workers are still starting."""
+        slot.seen = at
+        for other in (each for each in self._slots if not each.seen):
+            other.seen = at
+            for child in other.children:
+                child.send("seen", at)
 
     def _exited(self, child: Child) -> None:
         child.close()

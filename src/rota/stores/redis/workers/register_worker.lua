@@ -1,10 +1,10 @@
 -- flags: none
 -- Register a worker: [now, worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions,
--- takes_requests, quiet, queue_slots], where the row is [name, host, pid, queues, tasks, concurrency, lease, version, started,
--- trouble]. Returns whether its id was new, or the required layout version if it does not support it.
+-- takes_requests, quiet, queue_slots, supervisor], where the row is [name, host, pid, queues, tasks, concurrency, lease, version,
+-- started, trouble]. Returns whether its id was new, or the required layout version if it does not support it.
 
 local worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions = unpack(input, 2, 11)
-local takes_requests, quiet, queue_slots = unpack(input, 12, 14)
+local takes_requests, quiet, queue_slots, supervisor = unpack(input, 12, 15)
 if required_version() > supports then return pack(required_version()) end
 shut_out_earlier_releases(call('HKEYS', WORKERS))
 local new = call('HEXISTS', WORKERS, worker) == 0
@@ -21,10 +21,11 @@ if new then
   if takes_requests then call('HSET', WORKER_TAKES_REQUESTS, worker, 1) end
   if quiet then call('HSET', QUIET_WORKERS, worker, 1) end
   if queue_slots then call('HSET', WORKER_QUEUE_SLOTS, worker, pack(queue_slots)) end
+  if supervisor then call('HSET', WORKER_SUPERVISORS, worker, pack(supervisor)) end
   -- Older processes leave these behind when they delete a worker.
   for _, key in ipairs({
     WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS, WORKER_TASK_VERSIONS, WORKER_FAULTS, WORKER_RETENTIONS,
-    WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS, WORKER_QUEUE_SLOTS,
+    WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS, WORKER_QUEUE_SLOTS, WORKER_SUPERVISORS,
   }) do
     for _, other in ipairs(call('HKEYS', key)) do
       if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end

@@ -35,6 +35,7 @@ class RedisWorkers(RedisFeature):
             worker.takes_requests,
             worker.quiet,
             worker.queue_slots or None,
+            worker.supervisor,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
         if not isinstance(added, bool):

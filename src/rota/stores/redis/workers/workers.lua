@@ -1,19 +1,19 @@
 -- flags: read-only
 -- Return every registered worker's id, row, lease expiry, idle status, limits, whether it records starts, exclusions, task
--- versions, fault, retentions, [whether it takes requests, request, whether it is quiet] and slots by queue: [now].
+-- versions, fault, retentions, [whether it takes requests, request, whether it is quiet], slots by queue and supervisor: [now].
 
 local reply = {}
 local rows = call('HGETALL', WORKERS)
 for at = 1, #rows, 2 do
   local worker = rows[at]
   local lease_until = tonumber(call('ZSCORE', LEASES, worker)) or 0
-  reply[#reply + 1] = array(12) .. pack(worker) .. rows[at + 1]
+  reply[#reply + 1] = array(13) .. pack(worker) .. rows[at + 1]
     .. pack(lease_until, call('SISMEMBER', IDLE_WORKERS, worker) == 1)
     .. (call('HGET', WORKER_LIMITS, worker) or pack(nil)) .. pack(call('HEXISTS', WORKER_STARTS, worker) == 1)
     .. (call('HGET', WORKER_EXCLUSIONS, worker) or array(0)) .. (call('HGET', WORKER_TASK_VERSIONS, worker) or pack(nil))
     .. (call('HGET', WORKER_FAULTS, worker) or pack(nil)) .. (call('HGET', WORKER_RETENTIONS, worker) or pack('{}'))
     .. record(call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1, call('HGET', WORKER_REQUESTS, worker) or nil,
       call('HEXISTS', QUIET_WORKERS, worker) == 1)
-    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or pack(nil))
+    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or pack(nil)) .. (call('HGET', WORKER_SUPERVISORS, worker) or pack(nil))
 end
 return done(list(reply))

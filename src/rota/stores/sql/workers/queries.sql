@@ -26,9 +26,10 @@ where id = 'outdated:' || :worker
 -- name: join
 -- Register a worker. Adds nothing if its id exists.
 insert into rota_workers (id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, trouble, limits,
-                          supports, records_starts, excluded, task_versions, fault, retentions, takes_requests, quiet, queue_slots)
+                          supports, records_starts, excluded, task_versions, fault, retentions, takes_requests, quiet, queue_slots,
+                          supervisor)
 values (:id, :name, :host, :pid, :served, :tasks, :concurrency, :lease, :version, :now, :now + :lease, :trouble, :limits, :supports,
-        :records_starts, :excluded, :task_versions, :fault, :retentions, :takes_requests, :quiet, :queue_slots)
+        :records_starts, :excluded, :task_versions, :fault, :retentions, :takes_requests, :quiet, :queue_slots, :supervisor)
 on conflict do nothing
 returning id
 
@@ -50,7 +51,7 @@ update rota_workers set quiet = :quiet where id = :worker
 -- name: workers
 -- Every registered worker, oldest first.
 select id, name, host, pid, queues, tasks, concurrency, lease, version, started_at, lease_until, asleep, trouble, limits,
-       records_starts, excluded, task_versions, fault, retentions, takes_requests, request, quiet, queue_slots
+       records_starts, excluded, task_versions, fault, retentions, takes_requests, request, quiet, queue_slots, supervisor
 from rota_workers
 order by started_at, id
 

@@ -11,3 +11,6 @@ where instr(context, '"rota.user"') > 0;
 
 -- The most slots that a worker gives to single queues, as a JSON object by queue.
 alter table rota_workers add column queue_slots text;
+
+-- The name of the supervisor that has started a worker.
+alter table rota_workers add column supervisor text;

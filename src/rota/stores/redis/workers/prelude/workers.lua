@@ -17,6 +17,7 @@ local WORKER_TASK_VERSIONS = base .. ':worker_task_versions'
 local WORKER_FAULTS = base .. ':worker_faults'
 local WORKER_RETENTIONS = base .. ':worker_retentions'
 local WORKER_QUEUE_SLOTS = base .. ':worker_queue_slots'
+local WORKER_SUPERVISORS = base .. ':worker_supervisors'
 
 -- The workers that take requests, the last request to each, and those that have stopped claiming on request.
 local WORKER_TAKES_REQUESTS = base .. ':worker_takes_requests'
@@ -85,6 +86,7 @@ local function delete_worker(worker)
   call('HDEL', WORKER_REQUESTS, worker)
   call('HDEL', QUIET_WORKERS, worker)
   call('HDEL', WORKER_QUEUE_SLOTS, worker)
+  call('HDEL', WORKER_SUPERVISORS, worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)

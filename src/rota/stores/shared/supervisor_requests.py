@@ -1,0 +1,48 @@
+"""The last request to each name, for the workers that a supervisor starts after it. A supervisor never opens the store."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Collection
+
+from msgspec import Struct, json
+
+from rota._utils.clock import Micros
+from rota.errors import StoreError, StoreUnavailable
+from rota.rules.history.series import SUPERVISOR_REQUESTS, position_of
+from rota.stores.base import Store
+from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+
+log = logging.getLogger("rota")
+
+
+class SupervisorRequest(Struct, frozen=True):
+    name: str
+    """That of a supervisor or of one of its workers, or `*`."""
+    request: str
+    at: Micros
+
+
+def save_request(store: Store, request: SupervisorRequest) -> None:
+    try:
+        if (table := series_table(store)) is not None:
+            table.put(SeriesRow(SUPERVISOR_REQUESTS, position_of(request.name), json.encode(request).decode()))
+    except StoreUnavailable:
+        raise
+    except StoreError as error:  # a database role may lack the grant
+        log.warning("the request does not reach a supervised worker that is restarting: %s", error)
+
+
+def last_request(store: Store, names: Collection[str]) -> SupervisorRequest | None:
+    """Return the latest request to any of these names."""
+    if (table := series_table(store)) is None:
+        return None
+    try:
+        _, rows = table.read([SeriesRange(SUPERVISOR_REQUESTS, at, at) for at in set(map(position_of, names))])
+    except StoreUnavailable:
+        raise
+    except StoreError as error:  # as above
+        log.warning("cannot read the requests that were made while this worker started: %s", error)
+        return None
+    found = [each for _, each in decoded(rows, SUPERVISOR_REQUESTS, SupervisorRequest) if each.name in names]
+    return max(found, key=lambda each: each.at, default=None)
