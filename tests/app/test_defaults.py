@@ -14,6 +14,7 @@ from rota._utils.clock import SECOND
 from rota.app.app import _TASK_OPTIONS
 from rota.mail import Mailer
 from rota.retries import Fixed, never
+from rota.rules.options import CALL_DEFAULTS
 from rota.stores import open_store
 
 
@@ -145,7 +146,7 @@ def test_invalid_defaults_are_refused_at_once(declare, defaults, message):
 
 
 def test_every_other_option_of_a_task_can_be_a_default():
-    assert _TASK_OPTIONS.keys() - TaskDefaults.__annotations__.keys() == {"name", "version"}
+    assert _TASK_OPTIONS.keys() - TaskDefaults.__annotations__.keys() == {"name", "version", *CALL_DEFAULTS}
 
 
 def test_each_app_runs_a_blueprints_task_with_its_own_defaults(new_app):

@@ -1,12 +1,14 @@
 """Isolated tasks that a signal interrupts."""
 
+import asyncio
 import multiprocessing
 import signal
 import sys
 import time
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from rota import Rota, SoftTimeout
+from rota import Rota, SoftTimeout, current_job
 
 app = Rota("memory://")
 
@@ -52,3 +54,28 @@ def handle(path: str) -> None:
         time.sleep(600)
     except SystemExit:
         Path(path).write_text("handled")
+
+
+@contextmanager
+def lock(path: str):
+    try:
+        Path(path).write_text("locked")
+        yield
+    finally:
+        Path(path).write_text("freed")
+
+
+@app.task(isolated=True, max_attempts=1)
+async def await_with_lock(path: str) -> None:
+    with lock(path):
+        await asyncio.sleep(600)
+
+
+@app.task(isolated=True, max_attempts=1)
+def swallow(path: str) -> None:
+    def work() -> str:
+        with suppress(BaseException), lock(path):
+            time.sleep(600)
+        return "half of it"
+
+    current_job().step("work", work)

@@ -5,8 +5,10 @@ import sys
 
 import pytest
 
+from execution import signalled_tasks
 from execution.signalled_tasks import app, handle
 from rota.execution.isolation.child import StopSignal
+from rota.testing import fresh_store
 from support.workers import eventually, working
 
 
@@ -20,3 +22,14 @@ def test_a_job_that_handles_its_signal_and_returns_succeeds_only_if_it_may(may_s
         eventually(lambda: file.exists() and file.read_text())
         job.cancel()
         assert (job.wait(60).status, file.read_text()) == (status, "handled")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such signals")
+@pytest.mark.parametrize("name", [pytest.param("await_with_lock", marks=pytest.mark.slow), "swallow"])
+def test_a_stopped_task_cleans_up_and_nothing_that_it_returns_counts(name, tmp_path, monkeypatch):
+    monkeypatch.setattr("rota.execution.isolation.child._STOP_GRACE", 60)
+    with fresh_store(app, f"sqlite:///{tmp_path}/jobs.db"), working(app, concurrency=1):
+        job = getattr(signalled_tasks, name).enqueue(str(file := tmp_path / "state"))
+        eventually(lambda: file.exists() and file.read_text())
+        job.cancel()
+        assert (job.wait(60).status, file.read_text(), job.steps()) == ("cancelled", "freed", [])

@@ -307,3 +307,8 @@ def test_an_owners_first_page_has_its_jobs_and_next_is_one_of_them(app, quote, m
     assert ([job["id"] for job in first["jobs"]], first["next"]) == ([own[2], own[1]], own[1])
     last = acme.client.get(f"/v1/jobs?limit=2&before={own[1]}").json()
     assert ([job["id"] for job in last["jobs"]], last["next"]) == ([own[0]], None)
+
+
+def test_a_declared_key_is_the_same_for_every_caller(app):
+    own = app.task(name="quote", key=lambda customer: customer)(lambda customer: None).enqueue("mine")
+    assert Caller(app).post().json()["id"] == own.id

@@ -93,14 +93,16 @@ def test_the_thirty_seconds_count_from_the_end_of_an_outage(save: Save) -> None:
     assert end == ("StoreUnavailable", pytest.approx(130, abs=1))
 
 
-@pytest.mark.parametrize("error", [StoreSealed("transferred", for_good=True), StoreError("corrupt")], ids=str)
-def test_a_save_that_cannot_succeed_is_not_repeated(save: Save, error: StoreError) -> None:
+@pytest.mark.parametrize(
+    ("error", "seconds"), [(StoreSealed("transferred", for_good=True), 0), (StoreError("odd"), 5.55)], ids=str
+)
+def test_a_save_is_repeated_briefly_after_an_unknown_error_and_never_after_a_final_one(save: Save, error, seconds) -> None:
     def fault(call: str, message: str, at: float) -> bool:
         if call == "append_step":
             raise error
         return False
 
-    assert save.under(fault) == (type(error).__name__, pytest.approx(0, abs=0.01))
+    assert save.under(fault) == (type(error).__name__, pytest.approx(seconds, abs=0.01))
 
 
 def test_a_save_outlasts_a_stop_request_but_not_an_interruption(save: Save) -> None:

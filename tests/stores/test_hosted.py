@@ -33,7 +33,7 @@ def test_an_error_that_ends_the_connection_is_an_outage(postgres_server):
         app.send("t")
         for link in proxy.links:
             link.reject(postgres_error("FATAL", "XX000"), cut=True)
-        with pytest.raises(StoreUnavailable, match="closed the connection .*no connection is free"):
+        with pytest.raises(StoreUnavailable, match=r"closed the connection .*no connection is free"):
             app.send("t")
 
 

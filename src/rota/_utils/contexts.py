@@ -35,6 +35,11 @@ def inherited(without: Container[ContextVar[Any]] = ()) -> Context:
     return context
 
 
+def detached() -> Context:
+    """Return the current variables, except those of the running job, transaction, request, thread or event loop."""
+    return copy_without({each for each in copy_context() if each.name in _CALLER_STATE or each.name == _FLASK_APP})
+
+
 def copy_without(variables: Container[ContextVar[Any]]) -> Context:
     """Return a copy of the current context in which these variables are unset."""
     context = Context()

@@ -99,7 +99,7 @@ def ask(app: App, request: WorkerRequest, name: str) -> Asked:
     addressed = _addressed(store, name, present)
     if not addressed and name != EVERY:
         known = f"the store has {describe_workers(live)}" if (live := _addressed(store, EVERY, present)) else "none is running"
-        raise ConfigError(f"no live worker has the name or id {name!r}, and none has such a supervisor: {known}")
+        raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
     if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
         save_request(app.store, SupervisorRequest(name, request, present))
         addressed = _addressed(store, name, present)  # a worker joins before it reads the request, so none is missed

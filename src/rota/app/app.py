@@ -12,7 +12,7 @@ from functools import cached_property, wraps
 from inspect import unwrap
 from itertools import islice
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar, Unpack, cast, overload
+from typing import TYPE_CHECKING, Any, Literal, ParamSpec, Self, TypeVar, Unpack, cast, overload
 
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
@@ -43,6 +43,7 @@ from rota.rules.options import (
     check_queues,
     check_timeout,
     edit_of,
+    with_call_defaults,
 )
 from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, Keep, StrictSteps, ages, check_strict_steps, settings, task_retention
@@ -56,6 +57,7 @@ from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.batches import BatchDecorator, BatchOptions, BatchTask, batch_decorator, is_item_function
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.declaration.decorators import is_coroutine_function
+from rota.tasks.declaration.keys import FairKey, UniqueKey
 from rota.tasks.declaration.names import is_second_import, name_conflict, name_of
 from rota.tasks.declaration.origin import current_origin, declaration_watchers
 from rota.tasks.events import Event
@@ -72,7 +74,6 @@ from rota.tasks.hooks.registry import (
     wrapping_hook,
 )
 from rota.tasks.job import Job, not_found
-from rota.tasks.limits.fairness import FairKey
 from rota.tasks.limits.registry import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
 from rota.tasks.propagation import ContextPropagator
@@ -248,6 +249,11 @@ class Rota:
         keep_succeeded: Keep = ...,
         keep_failed: Keep = ...,
         keep_cancelled: Keep = ...,
+        key: str | Callable[..., object] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
+        replace: bool | None = None,
+        delay: float | timedelta | str | None = None,
+        max_delay: float | timedelta | str | None = None,
     ) -> TaskDecorator: ...
     @hint_keywords("declaration")
     @_marking_omitted
@@ -276,11 +282,18 @@ class Rota:
         keep_succeeded: Keep = ...,
         keep_failed: Keep = ...,
         keep_cancelled: Keep = ...,
+        key: str | Callable[..., object] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
+        replace: bool | None = None,
+        delay: float | timedelta | str | None = None,
+        max_delay: float | timedelta | str | None = None,
     ) -> Any:
         """Declare a function as a task, with `@app.task` or `@app.task(queue="mail")`.
 
         - `name`: the name that jobs refer to. The default is the function's module and name.
         - `queue`, `priority` (higher runs first), `max_attempts`: the defaults for its jobs.
+        - `key`, `key_until`, `replace`, `delay`, `max_delay`: the defaults for these options of `using`. `key` may be a
+          function of the job's arguments. If that returns `None`, the job is not unique.
         - `retry`: the backoff between attempts: a policy from `rota.retries`, seconds, a list of seconds, a function of
           `(attempt, error)`, a dict keyed by exception class, or `None` for no retries. The default is attempt⁴ + 2 seconds.
         - `at_most_once`: never start a job again unless it asks for that or is retried manually. A job that raises, times out
@@ -289,7 +302,7 @@ class Rota:
         - `soft_timeout`: raise `SoftTimeout` inside an isolated sync task after this long, so that it can clean up.
         - `expires`: how long a job may wait once it is due. If it has not started by then, it is cancelled.
         - `keep_result`: store the return value for `job.result()`.
-        - `isolated`: run jobs in a separate process, which is killed on timeout or cancellation.
+        - `isolated`: run jobs in a separate process, which is interrupted and then killed on timeout or cancellation.
         - `concurrency`: the most jobs that run at once across all workers: a number, a `Limit` or a list of these.
         - `rate`: a rate limit across all workers: a string such as `"10/m"`, a `Limit` or a list of these. Starts are evenly
           spaced unless a `Limit` has a `burst`.
@@ -715,25 +728,37 @@ class Rota:
         """Async variant of `run_one`. An async task runs on the caller's event loop, and a synchronous one in a thread."""
         return await self._host.in_thread(lambda: self.run_one(queues, now))
 
-    def drain(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> list[Event]:
+    def drain(
+        self, queues: Sequence[str] | None = None, now: datetime | str | None = None, *, schedules: bool | None = None
+    ) -> list[Event]:
         """Run every due job of these queues in the caller, one at a time. Return an `Event` for each attempt.
 
         Jobs that become due meanwhile run too, including those that other jobs enqueue. `now` works as in `run_one`. The call
         never waits for a limit: under a rate limit one job starts, and the others stay held until the clock advances.
+
+        With `schedules=False`, no schedule enqueues a job. If you omit it, they do, and a test without a `clock` gets a warning
+        when a periodic job runs.
         """
         with Together.none():
-            return self._host.drain(self._inline_config(queues, now))
+            return self._host.drain(self._inline_config(queues, now, schedules))
 
-    async def adrain(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> list[Event]:
+    async def adrain(
+        self, queues: Sequence[str] | None = None, now: datetime | str | None = None, *, schedules: bool | None = None
+    ) -> list[Event]:
         """Async variant of `drain`. Async tasks run on the caller's event loop, and synchronous ones in a thread."""
-        return await self._host.in_thread(lambda: self.drain(queues, now))
+        return await self._host.in_thread(lambda: self.drain(queues, now, schedules=schedules))
 
     @cached_property
     def _host(self) -> host.Host:
         """How jobs are run in this process. A framework may assign its own."""
         return host.Host()
 
-    def _inline_config(self, queues: Sequence[str] | None, now: datetime | str | None) -> inline.InlineConfig:
+    def _inline_config(
+        self, queues: Sequence[str] | None, now: datetime | str | None, schedules: bool | None = True
+    ) -> inline.InlineConfig:
+        runs = schedules is None or check_flag("schedules", schedules)
+        stored = stored_schedules.StoredSchedules(self._hooks, self.max_payload, self.tasks, self._clock_scan)
+        in_test = self._client.test_transactions is not None or self.url.startswith("memory:")
         clocks = inline.Clocks(self.now, _timestamp_or_none(now))
         restore = None if self._propagator is None else self._propagator.unpack
         served = check_queues(queues)
@@ -747,10 +772,11 @@ class Rota:
             self._runtime,
             self._limit_registry,
             restore,
-            self._schedule_registry,
+            self._schedule_registry if runs else None,
             self._settings.history,
             unknown_task_remedy=self._host.unknown_task_remedy,
-            stored_schedules=stored_schedules.StoredSchedules(self._hooks, self.max_payload, self.tasks, self._clock_scan),
+            stored_schedules=stored if runs else None,
+            warns_of_schedules=schedules is None and in_test and self.clock is None,
         )
 
     @cached_property
@@ -1443,6 +1469,7 @@ class TrialApp(Rota):
         """Leave that to the app that gets the task, whose defaults may settle the matter."""
 
 
+_MAX_LIKELY_RETRIES = 10
 _TASK_OPTIONS: dict[str, Any] = unwrap(Rota.task).__kwdefaults__
 """The options of a task, with Rota's own defaults."""
 
@@ -1480,8 +1507,8 @@ def new_task(
 
 
 def _retry_warning(subject: str, options: dict[str, Any]) -> str | None:
-    """Without `max_attempts` beside it, `retry=3` looks like a number of retries."""
-    if type(seconds := options.get("retry")) is not int or "max_attempts" in options:
+    """Without `max_attempts` beside it, `retry=3` looks like a number of retries. `retry=60` does not."""
+    if type(seconds := options.get("retry")) is not int or seconds > _MAX_LIKELY_RETRIES or "max_attempts" in options:
         return None
     return retry_as_count(subject, seconds, _TASK_OPTIONS["max_attempts"])
 
@@ -1495,6 +1522,7 @@ def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]
         max_attempts=check_attempts(chosen.max_attempts),
         expires=None if chosen.expires is None else check_expires(chosen.expires),
     )
+    options = with_call_defaults(options, given)
     policy = DEFAULT if chosen.retry is DEFAULT else retry_policies.policy_of(chosen.retry)
     if check_flag("at_most_once", chosen.at_most_once):
         if chosen.retry is not DEFAULT and not isinstance(policy, retry_policies.Never):
@@ -1537,6 +1565,7 @@ def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]
             job_logs=chosen.job_logs,
             version=chosen.version,
             retention=retention,
+            unique_key=UniqueKey(name, function, chosen.key) if options.computes_key else None,
         )
 
     return make

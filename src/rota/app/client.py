@@ -24,6 +24,7 @@ from rota.app.includes import Packages
 from rota.app.keys.eager import EagerKeys
 from rota.app.together import Together, parents_together
 from rota.codec import Signature
+from rota.codec.pending import PENDING_PREFIX
 from rota.errors import ArgumentsError, ConfigError, JobNotFound, NotSupported, ResourceError, ResultError
 from rota.model import AttemptRow, Changed, Completion, Edit, Inserted, JobRow, Link, NewJob, State, Transition, Waiting
 from rota.model.lasting_keys import NO_TASK
@@ -263,6 +264,19 @@ class Client:
                 f"no task is named {job.task}: import its module, or start a worker that has it"
                 f"{did_you_mean(job.task, self.app.tasks)}"
             )
+
+    def with_declared_key(self, job: NewJob) -> NewJob:
+        """Add the unique key that its task computes to a job that is sent by name. Raises `ConfigError` without the code."""
+        if (task := self.app.tasks.get(job.task)) is None or task.unique_key is None or job.args.startswith(PENDING_PREFIX):
+            raise ConfigError(
+                f"{job.task} computes its unique key from its arguments, which needs the task's code: enqueue through the "
+                "task, or pass the key with using(key=…), or --key on the command line"
+            )
+        return task.unique_key.add_to(job, *task.signature.decode(job.args))
+
+    def presumed_defaults(self, name: str) -> Options:
+        """Like `defaults`, without reading the store."""
+        return self._defaults.known(name) or Options()
 
     def add_hook(self, when: When, function: AnyHook, task: str | None = None) -> AnyHook:
         self.app._add_hook(checked_hook(when, function, task))

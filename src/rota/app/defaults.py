@@ -10,7 +10,7 @@ from rota._utils.clock import monotonic
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, NotSupported
 from rota.model import TaskRow
-from rota.rules.options import Options
+from rota.rules.options import Options, with_call_fields
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.app_protocol import App
@@ -36,7 +36,7 @@ class TaskDefaults:
         self._cache: dict[str, tuple[float, Options]] = {}
 
     def get(self, name: str, connection: object) -> Options:
-        if (options := self._known(name)) is not None:
+        if (options := self.known(name)) is not None:
             return options
         if connection is None:
             return self._remember(name, self._app.store.declared(name))
@@ -49,7 +49,7 @@ class TaskDefaults:
         return self._remember(name, store.declared(name))
 
     async def aget(self, name: str, connection: object) -> Options:
-        if (options := self._known(name)) is not None:
+        if (options := self.known(name)) is not None:
             return options
         if connection is None:
             return self._remember(name, await self._in_thread(lambda: self._app.store.declared(name)))
@@ -68,7 +68,8 @@ class TaskDefaults:
     def clear(self) -> None:
         self._cache.clear()
 
-    def _known(self, name: str) -> Options | None:
+    def known(self, name: str) -> Options | None:
+        """Return the defaults if that needs no read of the store."""
         if name in self._app.tasks:
             return self._app.tasks[name].options
         if self._app.eager:
@@ -80,5 +81,6 @@ class TaskDefaults:
         if row is None:
             return Options()
         options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts, expires=row.expires)
+        options = with_call_fields(options, row.call_defaults)
         self._cache[name] = (monotonic(), options)
         return options

@@ -35,8 +35,11 @@ from rota.stores.transactions.deferred import DeferredCall
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.declaration.conversion import task_name
 from rota.tasks.schedules.stored import TaskOptions
+from rota.tasks.task import undelayed
 
 log = logging.getLogger("rota")
+
+_KEY_FIELDS = ("key", "key_waiting", "key_for", "replace")
 
 Rule = Callable[[Timing | None, ScheduleRecords, Micros], ScheduleRecords]
 """A `ScheduleChange` that is also given the schedule that this app declares under the name, if any."""
@@ -83,13 +86,17 @@ class ScheduleEdit:
     def from_form(cls, client: ClientProtocol, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
         """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
         key = check_name("task", task), check_name("name", name)
-        job = form.job(new_job("", task, "{}", None, client.defaults(task)))
+        options = undelayed(client.defaults(task))
+        job = form.job(new_job("", task, "{}", None, options))
         if new or form.args is not None:
             check_size(job.args.encode(), client.max_payload, "the payload of this schedule")
             client.check_task(job)
         if new:
             if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
                 job = replace(job, fair=known.fair.add_to(job, *known.signature.decode(job.args)).fair)
+            if options.computes_key and job.key is None:
+                template = new_job("", task, job.args, None, options)
+                job = replace(job, **{name: getattr(client.with_declared_key(template), name) for name in _KEY_FIELDS})
             rule = partial(changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))
             return cls(client, "save_schedule", *key, rule, None)
         return cls(client, "save_schedule", *key, partial(changes.edit, *key, form), None)

@@ -17,15 +17,12 @@ from rota import State, StoreUnavailable
 from rota._utils.clock import monotonic
 from rota.celery.values import store_at
 from rota.execution.attempt import Attempt, Ended
+from rota.execution.isolation.main import Terminated
 
 _CLAIM_TRUSTED_FOR = 1.0
 """Seconds between a pool process's checks that its job is still its own. It does not know the worker's lease."""
 _WRAPPED = "_rota_ends_once"
 _Limit = Callable[[], AbstractContextManager[Any]]
-
-
-class Terminated(SystemExit):
-    """Raised in a pool process that the worker stops with SIGTERM, so that the task's `finally` blocks run."""
 
 
 class Run:

@@ -13,7 +13,6 @@ import time
 import traceback
 from collections.abc import Callable
 from functools import partial
-from types import FrameType
 from typing import Any
 
 import billiard.process
@@ -26,20 +25,16 @@ from celery.exceptions import SoftTimeLimitExceeded
 from celery.utils.imports import import_from_cwd, symbol_by_name
 
 from rota import ConfigError, Rota
-from rota._utils.alarm import raise_from_handler
 from rota._utils.log_records import enable_own_loggers
-from rota._utils.os_signals import install_handler
-from rota.celery.completion import Terminated
 from rota.celery.control import revoked_with
 from rota.celery.event_log import sender_at
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
-from rota.execution.attempt import CANCELLED, LOST, Attempt
+from rota.execution.attempt import CANCELLED, Attempt
 from rota.execution.isolation import fork_server, native_threads, task_loader
-from rota.execution.isolation.child import StopSignal
-from rota.execution.isolation.main import before_exit, relay
+from rota.execution.isolation.child import StopSignal, stop_signal
+from rota.execution.isolation.main import Terminated, before_exit, raise_on_stop, relay
 from rota.stores.shared.lifecycle import close_unused
-from rota.tasks.current_job import attempt_of, running_job
 
 log = logging.getLogger("rota")
 
@@ -49,11 +44,6 @@ _UNUSED_FOR = 1.0
 """Seconds between a pool process's checks for connections that it has not used."""
 _REVOKE_GRACE = 10.0
 """Seconds that a task has to act on the signal of `revoke`."""
-_STOP_GRACE = 0.5
-"""Seconds that any other stopped task has for its `finally` blocks, and its process to exit.
-
-Celery allows a tenth of a second. A cold shutdown releases the job after one.
-"""
 
 _inherited: list[tuple[Any, Rota]] = []
 """In a forked process, the Celery application and the Rota app."""
@@ -119,12 +109,11 @@ def inherit(celery: Any, rota: Rota) -> None:
 
 
 def signal_for(celery: Any, url: str, attempt: Attempt) -> StopSignal | None:
-    """Return the signal that precedes the kill. A lost job gets none: its cleanup could undo the work of its next attempt."""
-    if attempt.job.task not in celery.tasks or attempt.stop == LOST:
-        return None
-    if attempt.stop == CANCELLED and (number := revoked_with(url, attempt.job.id)) is not None:
+    """Return the signal that precedes the kill. `revoke` may choose one."""
+    is_revoked = attempt.stop == CANCELLED and attempt.job.task in celery.tasks
+    if is_revoked and (number := revoked_with(url, attempt.job.id)) is not None:
         return StopSignal(number, _REVOKE_GRACE, may_succeed=True)
-    return None if attempt.ending_until or sys.platform == "win32" else StopSignal(signal.SIGTERM, _STOP_GRACE)
+    return stop_signal(attempt)
 
 
 def apply_time_limits(celery: Any, hard: float | None, soft: float | None) -> None:
@@ -203,7 +192,7 @@ def _initialize(celery: Any, options: _Options) -> None:
     celery.set_current()
     for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
         if sys.platform != "win32":
-            install_handler(signal.Signals[name], partial(_raise_if_stopped, error))
+            raise_on_stop(signal.Signals[name], error)
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
     enable_own_loggers()
@@ -222,11 +211,3 @@ def _close_unused_connections() -> None:
 def _set_up_logging(celery: Any, options: _Options) -> None:
     redirect = celery.conf.worker_redirect_stdouts, celery.conf.worker_redirect_stdouts_level
     celery.log.setup(options.loglevel, options.logfile, *redirect, hostname=options.hostname)
-
-
-def _raise_if_stopped(error: type[BaseException], _number: int, frame: FrameType | None) -> None:
-    """Act only on a signal that the worker has announced. A service manager sends SIGTERM to every process."""
-    if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
-        attempt.must_stop()  # reads the worker's message
-        if attempt.stop is not None:
-            raise_from_handler(error, frame)

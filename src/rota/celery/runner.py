@@ -36,19 +36,19 @@ from rota import (
 from rota._utils.alarm import raising_after
 from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
 from rota.celery import completion, events, greenlets, publisher, solo, worker_state
-from rota.celery.completion import Terminated
 from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
 from rota.celery.reporter import arguments_of, end_once, fail, failed_with, revoke
 from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
 from rota.celery.store_errors import tolerating, warn
-from rota.celery.values import store_at
+from rota.celery.values import store_at, values_at
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
 from rota.execution.isolation import main as pool_process
 from rota.execution.isolation.child import ChildDied
-from rota.model import Cause
+from rota.execution.isolation.main import Terminated
+from rota.model import Cause, Filter
 from rota.model.control import Suspend, find_job_control
 from rota.model.legacy_causes import cause_of
 from rota.rules.limits.partitions import BadKey
@@ -63,6 +63,8 @@ NOT_LOADED = 213
 """The exit status of a pool process that could not load the application."""
 _NOTICE_TIMEOUT = 300.0
 """Seconds for which a notice is tried again while the store is unavailable."""
+_MAX_ANNOUNCED = 200
+_ANNOUNCED_FOR = 60.0
 _RAISED_BY_RUN = "_rota_celery_run"
 """The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
@@ -86,6 +88,7 @@ class Runner:
         """The sender of `task_received`."""
         self.on_notice: Callable[[], object] = lambda: None
         self._declared: set[str] = set()
+        self._announced: set[tuple[str, int]] = set()
         self._tracers: dict[str, Callable[..., Any]] = {}
 
     def declare(self) -> None:
@@ -118,6 +121,18 @@ class Runner:
                     signals.task_received.send(sender=self.consumer, request=request)
         with worker_state.Active(job.id, task.name, lambda: self._read(task, job)[1]):
             yield revoked, self._url in events.monitored
+
+    def announce_waiting(self, serves: Callable[[str], bool]) -> None:
+        """Tell monitors of the newest tasks with a countdown, as Celery's worker does when it fetches one. One worker wins."""
+        rows = self._rota.store.find(Filter((State.SCHEDULED,)), _MAX_ANNOUNCED)
+        known, self._announced = self._announced, {(row.id, row.claim) for row in rows}
+        for row in rows:
+            is_new = (row.id, row.claim) not in known and serves(row.queue) and row.task in self._celery.tasks
+            if is_new and values_at(self._url).add(f"announced:{row.id}:{row.claim}", b"", _ANNOUNCED_FOR):
+                with suppress(Exception):  # the job reports an unreadable message when it starts
+                    message = Message.of(msgspec.json.decode(row.args))
+                    message = publisher.latest(self._url, row.id, message) if row.claim else message
+                    events.received(message.request(self._celery, self._hostname))
 
     def _read(self, task: Any, job: CurrentJob) -> tuple[Message, Any]:
         first = _message_of(task, job.arguments)

@@ -128,6 +128,7 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
     children = worker._children
     children.max_jobs = controller.max_tasks_per_child or None
     children.max_memory = (controller.max_memory_per_child or 0) * 1024 or None
+    controller.announce_waiting = partial(runner.announce_waiting, worker._registration.row.has_queue)
     runner.consumer, runner.on_notice = controller.consumer, reporter.wake
     children.around_job, children.signal_for = runner.in_pool, partial(pool.signal_for, celery, url)
     children.on_relay = sender_at(url).add
@@ -157,6 +158,8 @@ def _start_mailbox(
         while not stopping.wait(mailbox.POLL_INTERVAL):
             with tolerating("the worker cannot read its control commands", kind=RotaError):
                 beats.set_monitored(mailbox.serve(url, worker.id, answer, shutdown.request))
+                if url in events.monitored:
+                    controller.announce_waiting()
 
     stopping = threading.Event()
     stack.callback(stopping.set)

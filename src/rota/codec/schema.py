@@ -15,6 +15,7 @@ import msgspec
 from msgspec.json import Decoder
 
 from rota._utils.signatures import read_signature
+from rota.codec.converters.annotations import is_unpacked
 from rota.codec.converters.base import ANY, Native, Unsupported
 from rota.codec.converters.build import converter_for
 from rota.codec.converters.converter import Converter
@@ -172,7 +173,22 @@ def _parameter_type(function: Callable[..., Any], parameter: Parameter, name: st
         if not optional:
             raise
         return Any, Unsupported(str(error))
-    return kind, converter_for(kind, f"{name}: the parameter {parameter.name!r}", optional=optional)
+    try:
+        return kind, converter_for(kind, f"{name}: the parameter {parameter.name!r}", optional=optional)
+    except ArgumentsError as error:
+        error.args = (f"{error}{decorator_hint(function)}",)
+        raise
+
+
+def decorator_hint(function: Callable[..., Any]) -> str:
+    """Return a sentence for an error about a parameter, if the function has a decorator that might supply it."""
+    if not hasattr(function, "__wrapped__"):
+        return ""
+    names = ", ".join(getattr(function, "decorator_names", ()))
+    return (
+        f". If its decorator{names and f' ({names})'} supplies that argument, give the parameter a default such as None, or "
+        "set the wrapper's __signature__ to what callers pass"
+    )
 
 
 def _with_injected_defaults(function: Callable[..., Any], signature: inspect.Signature) -> list[Parameter]:
@@ -227,7 +243,7 @@ def _field_type(function: Callable[..., Any], parameter: Parameter, name: str) -
     if parameter.annotation is not Parameter.empty:
         kind = _resolve(function, parameter.name, parameter.annotation, where)
     if parameter.kind is VARARGS:
-        return tuple[kind, ...]
+        return tuple[kind] if is_unpacked(kind) else tuple[kind, ...]
     if parameter.kind is VARKW:
         return get_args(kind)[0] if get_origin(kind) is typing.Unpack else dict[str, kind]
     return kind

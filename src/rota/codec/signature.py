@@ -28,6 +28,7 @@ from rota.codec.schema import (
     VARARGS,
     VARKW,
     ArgumentSchema,
+    decorator_hint,
     result_converter,
     returns_concrete_class,
     schema_of,
@@ -248,8 +249,9 @@ class Signature:
                 f"{_STARS.get(parameter.kind, '')}{parameter.name}{'' if parameter.default is parameter.empty else '=…'}"
                 for parameter in schema.signature.parameters.values()
             )
+            hint = decorator_hint(self._function) if "missing" in str(error) else ""
             raise ArgumentsError(
-                f"{self._name}({parameters}) cannot be called like this: {error}; check the arguments"
+                f"{self._name}({parameters}) cannot be called like this: {error}; check the arguments{hint}"
             ) from None
 
     def _encode_bound(self, schema: ArgumentSchema, arguments: dict[str, Any], limit: int) -> str:

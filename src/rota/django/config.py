@@ -13,6 +13,7 @@ from django.utils.module_loading import import_string
 from rota._utils.celery_hints import keyword_hint
 from rota.app.app import checked_defaults
 from rota.errors import ConfigError
+from rota.rules.options import CALL_DEFAULTS
 from rota.tasks.declaration.defaults import Defaults, with_defaults
 from rota.tasks.propagation import ContextPropagator
 
@@ -35,7 +36,7 @@ TASK_OPTIONS = (
     "keep_cancelled",
 )
 DJANGO_OPTIONS = ("queue_name", "priority")
-_ENTRY_OPTIONS = (*TASK_OPTIONS, "name", *DJANGO_OPTIONS)
+_ENTRY_OPTIONS = (*TASK_OPTIONS, *CALL_DEFAULTS, "name", *DJANGO_OPTIONS)
 """The options of an entry in `tasks`."""
 APP_OPTIONS = ("keep_succeeded", "keep_failed", "keep_cancelled", "max_payload", "history", "job_logs", "strict_steps")
 DASHBOARD_OPTIONS = ("trusted_origins", "redact", "title", "links", "refresh", "max_wait", "max_pause", "ignore")
@@ -103,7 +104,8 @@ class Config:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
         own = {**declared, **self.tasks.get(task.module_path, {})}
         merged = with_defaults(own, [self.defaults], is_coroutine=iscoroutinefunction(task.func))
-        return {name: value for name, value in merged.items() if name in TASK_OPTIONS or (name == "name" and name in own)}
+        only_own = own.keys() & {"name", *CALL_DEFAULTS}
+        return {name: value for name, value in merged.items() if name in TASK_OPTIONS or name in only_own}
 
     def app_defaults(self) -> Defaults | None:
         """Return `defaults` for the plain tasks of the alias's app, or `None` if it is invalid, which the checks report."""

@@ -16,7 +16,6 @@ from typing import (
     ParamSpec,
     Protocol,
     Self,
-    TypedDict,
     TypeVar,
     Unpack,
     overload,
@@ -33,13 +32,13 @@ from rota.errors import NotSupported
 from rota.rules.limits import ConcurrencyOption, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL
-from rota.rules.options import Options, Parents, apply
+from rota.rules.options import CALL_DEFAULTS, Options, Parents, apply, with_call_defaults
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
 from rota.rules.settings import Keep, StrictSteps
 from rota.tasks.hooks.registry import When
 from rota.tasks.map.results import AsyncMapResults, MapResults
-from rota.tasks.task import CALL_OPTIONS, BoundTask, Calls
+from rota.tasks.task import CALL_OPTIONS, BoundTask, CallDefaults, Calls
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -71,6 +70,8 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
     keep_cancelled: Any = UNSET
     job_name: str | None = None
     """The decorator's `name`. Django's attribute `name` is always that of the function."""
+    call_defaults: Mapping[str, Any] = field(default_factory=dict)
+    """The decorator's key, debounce and delay."""
 
     if TYPE_CHECKING:
 
@@ -105,7 +106,7 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         job_options = {**self.job_options, **_given(**given)}
         if isinstance(after, Iterator):  # the options are applied again at each enqueue
             job_options["after"] = list(after)
-        apply(Options(), job_options)  # validate now, not at enqueue time
+        apply(with_call_defaults(Options(), self.call_defaults), job_options)  # validate now, not at enqueue time
         changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
 
@@ -224,6 +225,8 @@ def _as_declaration(initialize: Callable[..., None]) -> Callable[..., None]:
             function = given.get("func")
             entry = config.tasks.get(f"{getattr(function, '__module__', '')}.{getattr(function, '__qualname__', '')}", {})
             given |= {option: entry[option] for option in DJANGO_OPTIONS if option in entry}
+        if own := {option: given.pop(option) for option in CALL_DEFAULTS if option in given}:
+            given["call_defaults"] = own
         initialize(self, *args, **given, **({} if name is None else {"job_name": name}))
 
     return hint_keywords("django declaration")(declare)
@@ -232,7 +235,7 @@ def _as_declaration(initialize: Callable[..., None]) -> Callable[..., None]:
 RotaTask.__init__ = _as_declaration(RotaTask.__init__)  # type: ignore[method-assign]
 
 
-class TaskOptions(TypedDict, total=False):
+class TaskOptions(CallDefaults, total=False):
     """The options of `task`, besides `takes_context`."""
 
     priority: int
@@ -307,7 +310,8 @@ def declared_options(task: Any) -> dict[str, Any]:
     """Return Rota's options from a task's decorator. A task of another class has none."""
     if not isinstance(task, RotaTask):
         return {}
-    return _given(name=task.job_name) | {name: value for name in TASK_OPTIONS if (value := getattr(task, name)) is not UNSET}
+    own = {name: value for name in TASK_OPTIONS if (value := getattr(task, name)) is not UNSET}
+    return _given(name=task.job_name) | own | dict(task.call_defaults)
 
 
 def _given(**options: Any) -> dict[str, Any]:

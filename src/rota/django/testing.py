@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
@@ -29,23 +28,27 @@ from rota.testing.stores import emptied, fresh_store
 __all__ = ["adrain", "database_store", "drain", "enqueued"]
 
 
-def drain(alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
+def drain(
+    alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None, schedules: bool = False
+) -> list[Event]:
     """Run every due job in the test's thread and transaction, and return an `Event` for each attempt.
 
     This includes jobs that wait for the test's transaction to commit, and jobs that other jobs enqueue. Async and isolated
-    tasks see the test's data too. `queues` and `now` are as in `Rota.drain`. Schedules enqueue nothing. Raises `ConfigError`
+    tasks see the test's data too. `queues`, `now` and `schedules` are as in `Rota.drain`. Raises `ConfigError`
     outside a test run.
     """
     app = _app_under_test("drain", alias)
     if isinstance(now, datetime) and timezone.is_naive(now):
         now = timezone.make_aware(now, timezone.get_default_timezone())
-    return list(run_in_test(replace(app._inline_config(queues, now), schedules=None, stored_schedules=None)))
+    return list(run_in_test(app._inline_config(queues, now, schedules)))
 
 
-async def adrain(alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None) -> list[Event]:
+async def adrain(
+    alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None, schedules: bool = False
+) -> list[Event]:
     """Async variant of `drain`. Async tasks run on the test's event loop."""
     with lending_loop():
-        return await sync_to_async(drain)(alias, queues=queues, now=now)
+        return await sync_to_async(drain)(alias, queues=queues, now=now, schedules=schedules)
 
 
 def enqueued(task: Any = None, *, alias: str | None = None) -> list[Any]:

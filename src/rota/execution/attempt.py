@@ -8,13 +8,16 @@ import threading
 import time
 from _thread import RLock
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextvars import Context, copy_context
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
 from rota._introspection.call_sites import CallSite
+from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
+from rota._utils.contexts import detached
 from rota._utils.os_signals import is_terminated
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
@@ -123,6 +126,7 @@ class Attempt:
         "cancel",
         "claimed_by",
         "completion",
+        "context",
         "control",
         "deadline",
         "ended",
@@ -205,6 +209,8 @@ class Attempt:
         self.start_error = start_error
         """Why the task function cannot start, if that is known in advance."""
         self.error: AttemptError | None = None
+        self.context: Context | None = None
+        """The context variables of the task, in which its failure is logged. Error trackers keep their scope there."""
         self.control: tuple[type[Exception], list[CallSite]] | None = None
         """The class of the last exception that was created to end the attempt, and the stack at that moment."""
         self.completion: OwnCompletion | None = None
@@ -311,6 +317,10 @@ class Attempt:
         if self.raised is None:
             self.error = replace(self.error or NO_ERROR, raised=raised)
 
+    def keep_context(self) -> None:
+        """Call it in the task's context."""
+        self.context = detached()
+
     def note_control(self, kind: type[Exception], stack: list[CallSite]) -> None:
         self.control = kind, stack
 
@@ -323,7 +333,9 @@ class Attempt:
         token = logged_job.set(self.job)
         try:
             if isinstance(outcome, Failed | Again):
-                (self.error or NO_ERROR).log(event, outcome.failure)
+                context = copy_context() if self.context is None else self.context.copy()
+                context.run(logged_job.set, self.job)
+                context.run((self.error or NO_ERROR).log, event, outcome.failure)
             else:
                 log_event([event])
         finally:
@@ -333,6 +345,7 @@ class Attempt:
         """Free the variables of a task that raised. Call it when the log and the hooks have had the exception."""
         if self.error is not None:
             self.error = self.error.freed()
+        self.context = None
 
     @property
     def spent(self) -> Mapping[str, int] | None:
@@ -402,6 +415,11 @@ class Attempt:
         if self.overseer is None:
             return False
         return self.interrupted or self.ended is not None or not self.overseer.owns(self.worker)
+
+    @property
+    def is_terminated(self) -> bool:
+        """Whether this is an isolated process that is about to be killed. Nothing that the task returns counts."""
+        return False
 
     def settle_version(self) -> Outcome | None:
         """Give the job its version, if it needs one. Return its outcome if this task must not run it. May block."""
@@ -603,6 +621,9 @@ class Attempt:
                 self.batch.outcomes.update(value)
             case "wrapped":
                 self.wrapped = True
+            case "sentry":
+                with sentry_scope.imported(value):
+                    self.keep_context()
             case "raised":
                 self.error = replace(self.error or NO_ERROR, remote=value)
 
@@ -652,7 +673,7 @@ class Attempt:
 
     def forbids_commit(self) -> BaseException | None:
         """Return the error that resources see if the task has gone on after its attempt. `finish_within` has its own fence."""
-        if (self.ended is None and self.stop != LOST) or self.finishing:
+        if (self.ended is None and self.stop != LOST and not self.is_terminated) or self.finishing:
             return None
         return LeaseLost(f"the attempt of job {self.job.id} ({self.job.task}) has ended, and another may repeat its work")
 
@@ -739,7 +760,7 @@ class Attempt:
         and may have copied the lock while it was held.
         """
         self.note_completion({each.job.id: each.result for each in successes})
-        if self.ended is not None:
+        if self.ended is not None or self.is_terminated:
             raise LeaseLost(
                 f"cannot complete job {self.job.id} ({self.job.task}): this attempt has already ended; "
                 "roll back your transaction"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import socket
 import time
@@ -46,6 +47,7 @@ from rota.model import (
     Succeeded,
     WorkerRow,
 )
+from rota.model.context_facts import SCHEDULE
 from rota.rules.outcomes import Raised, decide, is_retained, unknown_task_reason
 from rota.rules.queues.pauses import ALL_QUEUES, paused_tasks
 from rota.rules.retry import Polynomial
@@ -61,6 +63,8 @@ from rota.tasks.resources.runtime import Runtime, caller_left
 from rota.tasks.schedules.registry import ScheduleRegistry
 from rota.tasks.schedules.stored import StoredSchedules
 from rota.tasks.task import Task
+
+log = logging.getLogger("rota")
 
 Tasks = Mapping[str, Task[..., Any, Any]]
 LEASE: Micros = 300 * SECOND
@@ -107,6 +111,8 @@ class InlineConfig:
     """Runs each attempt in place of `perform_inline`."""
     stored_schedules: StoredSchedules | None = None
     unknown_task_remedy: str = ""
+    warns_of_schedules: bool = False
+    """Whether a periodic job is likely to be a side effect of a test that has moved the time."""
 
     def serves(self, queue: str) -> bool:
         return self.queues is None or queue in self.queues
@@ -199,6 +205,12 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
     if claim is None:
         return []
     job, permits = claim
+    if config.warns_of_schedules and job.claim == 1 and SCHEDULE.read(job.context) is not None:
+        log.warning(
+            "drain runs %s, because its schedule has come due: pass schedules=False to start no periodic job, or "
+            "schedules=True if this is intended",
+            job.task,
+        )
     rejected: list[tuple[Attempt, Outcome]] = []
     attempt, outcome = _run_job(config, worker, job, rejected)
     others = [*attempt.end_batch(outcome), *rejected]

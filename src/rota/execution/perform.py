@@ -11,6 +11,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any
 
 from rota._introspection.call_sites import call_sites
+from rota._utils import sentry_scope
 from rota._utils.contexts import mutable, own_copies
 from rota._utils.exceptions import clear_frames
 from rota._utils.lazy_modules import LazyModule
@@ -127,6 +128,8 @@ def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hook
         args, kwargs = (arguments_of(batch, *kwargs.values()),), {}
     enter(job := CurrentJob(claimed, attempt))
     attempt.flow = current_flow()
+    if attempt.deadline is not None and sentry_scope.create():
+        attempt.keep_context()  # now, because a thread that times out never reports its failure
     if claimed.context is not None:
         task.client.restore_context(claimed.context)
     if task.hooks.has_before:
@@ -187,7 +190,12 @@ observers.append(_note_control)
 
 def _failed(attempt: Attempt, error: BaseException) -> Outcome:
     """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
-    end = classify_error(attempt, error)
+    if (
+        isinstance(end := classify_error(attempt, error), Raised)
+        and not is_wait(error)
+        and not (attempt.wrapped and attempt.context)
+    ):
+        attempt.keep_context()
     outcome = conclude(attempt, end)
     if attempt.control is not None and is_wait(error):  # the next run skips the step that has lost the exception
         lost_exceptions.warn_if_lost(attempt, *attempt.control)
@@ -268,3 +276,5 @@ def _before_function(attempt: Attempt) -> None:
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
     if (scope := attempt.resource_scope) is not None:
         scope.kept = frozenset(scope.resources())
+    if sentry_scope.create():
+        attempt.keep_context()  # now, while the scope that a hook has opened is current

@@ -210,7 +210,7 @@ def _for_each(posts: list[_Post], step: Callable[[_Post], None]) -> None:
 
 def _takes_plain_json(task: AnyTask) -> bool:
     """Return whether building a job runs none of the application's code. That is unknown before the task's first job."""
-    derives = task.fair or task.batching or task._recorder or task.client.app._propagator
+    derives = task.fair or task.unique_key or task.batching or task._recorder or task.client.app._propagator
     return not derives and task.signature._schema is not None and _are_plain(task.signature)
 
 

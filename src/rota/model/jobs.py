@@ -97,6 +97,8 @@ class TaskRow(Struct, frozen=True):
     """A manual retry of a job that gathered the task's jobs does not repeat them."""
     retention: dict[State, Micros] = {}
     """The task's own `rota.model.admin.Retention`."""
+    call_defaults: dict[str, Any] = {}
+    """Its key, debounce and delay; see `rota.rules.options.call_fields`."""
 
 
 NO_MORE_RUNS: Micros = 2**53 - 1

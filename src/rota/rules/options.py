@@ -28,6 +28,9 @@ MAX_INT32 = 2_147_483_647
 """The largest priority and number of attempts that every store can hold."""
 DEFAULTS = ("queue", "priority", "max_attempts", "expires")
 """The options that a task declares as values, and that workers also store."""
+CALL_DEFAULTS = ("key", "key_until", "replace", "delay", "max_delay")
+"""The other options of `using` that a task may declare. Workers store the fields that they set; see `call_fields`."""
+_CALL_FIELDS = ("key", "computes_key", "key_waiting", "key_for", "replace", "delay", "max_delay")
 
 _LATEST_EXPIRY: Micros = 2**53
 """The latest time that every store holds exactly, in the year 2255."""
@@ -76,6 +79,12 @@ class Options(Struct, frozen=True, kw_only=True):
     key_for: Micros | None = None
     metadata: tuple[tuple[str, str], ...] = ()
     """Sorted by name, so that equal metadata puts the items of a batch into one group."""
+    computes_key: bool = False
+    """Whether the task derives the key from each call, unless `key` is set."""
+
+    @property
+    def has_key(self) -> bool:
+        return self.key is not None or self.computes_key
 
 
 class HasId(Protocol):
@@ -107,6 +116,27 @@ def apply(base: Options, given: Mapping[str, Any]) -> Options:
     if options.halt and options.sequence is None:
         raise ConfigError("halt=True makes the later jobs of a sequence wait if this one fails: pass a sequence with it")
     return options
+
+
+def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
+    """Return `base` with a task's `CALL_DEFAULTS`, of which `key` may be a function. Raises `ConfigError`."""
+    given = {name: declared.get(name) for name in CALL_DEFAULTS}
+    if callable(given["key"]):
+        base, given["key"] = structs.replace(base, computes_key=True), None
+    options = apply(base, given)
+    if given["key_until"] is not None and not options.has_key:
+        raise ConfigError("key_until says how long the unique key lasts: pass a key with it")
+    return options
+
+
+def call_fields(options: Options) -> dict[str, Any]:
+    """Return the fields that `CALL_DEFAULTS` have set."""
+    return {name: value for name in _CALL_FIELDS if (value := getattr(options, name))}
+
+
+def with_call_fields(base: Options, fields: Mapping[str, Any]) -> Options:
+    """The reverse of `call_fields`. A field of a later release is ignored."""
+    return structs.replace(base, **{name: fields[name] for name in _CALL_FIELDS if name in fields})
 
 
 def changed(
@@ -195,7 +225,7 @@ def _check_debounce(options: Options, key_until: str | None) -> None:
         raise ConfigError("a debounced job cannot wait for other jobs: omit replace=True, or `after` and `sequence`")
     if not options.replace:
         raise ConfigError("max_delay limits how long replace=True postpones a job: pass replace=True, or omit max_delay")
-    if options.key is None:
+    if not options.has_key:
         raise ConfigError("replace=True replaces the waiting job that has the same key: pass a key with it")
     if key_until == "finished":
         raise ConfigError("with replace=True the key is released when the job starts: omit key_until='finished'")
@@ -247,7 +277,7 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
     return NewJob(
         id, task, options.queue, args, options.priority, options.run_at, options.delay, options.max_attempts, options.key,
         options.key_waiting or options.replace, context, options.expires, expires_at, options.replace, options.max_delay,
-        options.after or (), options.sequence, options.halt, options.fair, None if options.key is None else options.key_for,
+        options.after or (), options.sequence, options.halt, options.fair, options.key_for if options.has_key else None,
     )  # fmt: skip
 
 

@@ -29,7 +29,7 @@ from rota.tasks.declaration.decorators import as_called, entry_point, is_corouti
 from rota.tasks.declaration.names import name_of, named_function
 from rota.tasks.dependencies.outputs import Output
 from rota.tasks.soft_timeout import with_soft_timeout
-from rota.tasks.task import CommonOptions, Task, check_function
+from rota.tasks.task import CallDefaults, CommonOptions, Task, check_function
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -42,7 +42,7 @@ REFUSED_OPTIONS = {
 }
 
 
-class BatchOptions(CommonOptions, total=False):
+class BatchOptions(CommonOptions, CallDefaults, total=False):
     """The options of `Rota.task` that `Rota.batch` takes."""
 
     name: str | None
@@ -138,6 +138,8 @@ def batch_decorator(
         options: dict[str, Any] = {**given, "name": given.get("name") or name_of(function)}
         if "fair" in given:
             options["fair"] = _by_name("fair", given["fair"], parameter)
+        if callable(key := given.get("key")):
+            options["key"] = _by_name("key", key, parameter)
         for kind in options.keys() & {"concurrency", "rate"}:
             options[kind] = _limits_by_name(options[kind], parameter)
         return task(**options)(_item_function(Batching(function, parameter, size, span, _by_name("by", by, parameter))))

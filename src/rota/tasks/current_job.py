@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import Context, ContextVar
 from datetime import datetime
+from functools import lru_cache
 from typing import Any, Protocol, runtime_checkable
 
 import msgspec
@@ -15,6 +17,7 @@ from msgspec import UNSET
 from rota._utils.clock import Micros, machine_now, to_datetime
 from rota._utils.threads import in_new_thread
 from rota.codec import clean
+from rota.codec.values import brief
 from rota.errors import LeaseLost
 from rota.model import Claimed
 from rota.model.context_facts import METADATA, SCHEDULE
@@ -23,6 +26,8 @@ from rota.rules.options import MAX_INT32
 from rota.stores.base import WorkflowStore
 from rota.tasks.steps.methods import StepMethods, StepRunner
 from rota.tasks.steps.saved import Step, read_steps
+
+log = logging.getLogger("rota")
 
 _MAX_PROGRESS = 1e300
 _MAX_NOTE_LENGTH = 500
@@ -76,6 +81,36 @@ class Spender(Protocol):
     """An attempt that can correct its cost under a rate limit."""
 
     def spend(self, name: str, units: int) -> None: ...
+
+
+class _Metadata(dict[str, str]):
+    """Warns of the writes that RQ's `job.meta` would store."""
+
+    task = ""
+
+    def __setitem__(self, name: str, value: str) -> None:
+        _warn_of_write(self.task)
+        super().__setitem__(name, value)
+
+    def update(self, *args: Any, **kwargs: Any) -> None:
+        _warn_of_write(self.task)
+        super().update(*args, **kwargs)
+
+    def setdefault(self, name: str, value: Any = None, /) -> Any:
+        _warn_of_write(self.task)
+        return super().setdefault(name, value)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return dict, (dict(self),)
+
+
+@lru_cache(256)  # once for each task
+def _warn_of_write(task: str) -> None:
+    log.warning(
+        "%s writes to current_job().metadata, which is a copy, so nothing is stored: report with current_job().progress(…), or "
+        "change dict(current_job().metadata)",
+        task,
+    )
 
 
 class CurrentJob(StepMethods):
@@ -164,8 +199,10 @@ class CurrentJob(StepMethods):
 
     @property
     def metadata(self) -> dict[str, str]:
-        """The strings that `using(metadata=…)` and `on_enqueue` hooks stored with the job."""
-        return METADATA.read(self._claimed.context) or {}
+        """A copy of the strings that `using(metadata=…)` and `on_enqueue` hooks stored with the job. A write logs a warning."""
+        copy = _Metadata(METADATA.read(self._claimed.context) or {})
+        copy.task = self.task
+        return copy
 
     @property
     def worker(self) -> str:
@@ -192,8 +229,12 @@ class CurrentJob(StepMethods):
     def progress(self, done: float, total: float | None = None, note: str = "") -> None:
         """Report progress. The call is cheap: the latest value is stored with the worker's next heartbeat, about once a second.
 
-        Raises `ValueError` if `done` or `total` is not a finite number.
+        Raises `ValueError` if `done` or `total` is not a finite number, and `TypeError` if `note` is not a string.
         """
+        if not isinstance(note, str):
+            raise TypeError(
+                f"progress(note={brief(note)}): the note is text for people, so pass a string, such as json.dumps(…)"
+            )
         for number in (done, *(() if total is None else (total,))):
             if isinstance(number, bool) or not isinstance(number, int | float) or not abs(number) <= _MAX_PROGRESS:
                 raise ValueError(f"progress({done!r}, {total!r}): done and total must be finite numbers")

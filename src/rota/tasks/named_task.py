@@ -21,7 +21,7 @@ from rota.tasks.dependencies.calls import by_name, job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.job import Job, of_task
 from rota.tasks.store_boundary import checked_after
-from rota.tasks.task import Calls, Configurable, check_schedule_options, each_call
+from rota.tasks.task import Calls, Configurable, check_schedule_options, each_call, undelayed
 
 
 @hint_attributes("task")
@@ -45,7 +45,7 @@ class NamedTask(Configurable["NamedTask"]):
         if "after" in given:  # the options may be applied again, which an iterator would not survive
             given["after"] = checked_after(self._client, self.name, given["after"])
         changes = (*self._changes, given)
-        reduce(apply, changes, Options())  # validate now, not at enqueue time
+        reduce(apply, changes, self._client.presumed_defaults(self.name))  # validate now, not at enqueue time
         return NamedTask(self._client, self.name, changes, connection)
 
     def enqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
@@ -109,9 +109,12 @@ class NamedTask(Configurable["NamedTask"]):
         given = {name for each in self._changes for name, value in each.items() if value is not None}
         check_schedule_options(self.name, options, given)
         text = encode_untyped(args, kwargs, self._client.max_payload)
-        job = new_job("", self.name, text, self._client.capture_context(text), options)
+        job = new_job("", self.name, text, self._client.capture_context(text), undelayed(options))
         self._client.check_task(job)
-        return job, given
+        return self._keyed(job, options), given
+
+    def _keyed(self, job: NewJob, options: Options) -> NewJob:
+        return self._client.with_declared_key(job) if options.computes_key and job.key is None else job
 
     def _new_jobs(self, calls: Calls, options: Options) -> Iterator[NewJob]:
         return each_call(
@@ -135,7 +138,7 @@ class NamedTask(Configurable["NamedTask"]):
         except ArgumentsError as error:
             failure = error
         else:
-            return new_job(new_id(), self.name, text, self._client.capture_context(text), options)
+            return self._keyed(new_job(new_id(), self.name, text, self._client.capture_context(text), options), options)
         if job := job_with_outputs(self._client, self.name, (args, kwargs), options):
-            return job
+            return self._keyed(job, options)
         raise failure

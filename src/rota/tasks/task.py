@@ -35,7 +35,7 @@ from rota.model.admin import Retention
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL, call_of
-from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, explicit_options, new_job
+from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, call_fields, explicit_options, new_job
 from rota.rules.retry import RetryPolicy
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
@@ -43,6 +43,7 @@ from rota.rules.schedules.runs import timing_of
 from rota.rules.settings import Keep, StrictSteps
 from rota.stores.transactions import check_known
 from rota.tasks.declaration.decorators import Decorated, as_called, entry_point
+from rota.tasks.declaration.keys import FairKey, UniqueKey
 from rota.tasks.declaration.methods import Method, is_instance_of_owner, is_unbound_method, method_error
 from rota.tasks.declaration.names import named_function
 from rota.tasks.declaration.origin import current_origin, is_run_time
@@ -50,7 +51,6 @@ from rota.tasks.dependencies.calls import job_with_outputs
 from rota.tasks.enqueuer import Enqueuer
 from rota.tasks.hooks.registry import AroundHook, EnqueueHook, FailureHook, StartHook, SuccessHook, When
 from rota.tasks.job import Job, of_task
-from rota.tasks.limits.fairness import FairKey
 from rota.tasks.map.results import AsyncMapResults, MapResults
 from rota.tasks.soft_timeout import with_soft_timeout
 from rota.tasks.store_boundary import checked_after
@@ -93,8 +93,18 @@ class CommonOptions(TypedDict, total=False):
     keep_cancelled: Keep
 
 
+class CallDefaults(TypedDict, total=False):
+    """The options of `using` that a task may declare, but `defaults` may not."""
+
+    key: str | Callable[..., object] | None
+    key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None
+    replace: bool | None
+    delay: float | timedelta | str | None
+    max_delay: float | timedelta | str | None
+
+
 class TaskDefaults(CommonOptions, total=False):
-    """The type of `defaults`, for an app or a blueprint: the options of `Rota.task`, except `name` and `version`.
+    """The type of `defaults`: the options of `Rota.task`, except `name`, `version`, and those for keys and delays.
 
     >>> from rota import Rota, TaskDefaults
     >>> policy: TaskDefaults = {"timeout": 300, "max_attempts": 3}
@@ -439,7 +449,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             if client.app._task_defaults is defaults:
                 return job
             other = self._source._copy_for(client)
-            return other._completed(new_job("", job.task, job.args, None, self._options_for(other)), args, kwargs)
+            return other._completed(new_job("", job.task, job.args, None, undelayed(self._options_for(other))), args, kwargs)
 
         task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
         if is_run_time(sys._getframe(1), task.client.app._lazy_store.is_open):
@@ -485,7 +495,9 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             if any(name in kwargs and not task.signature.has_parameter(name) for name in ("zone", "timezone", "tz")):
                 error.args = (f"{error}. To set the schedule's time zone, pass Cron(expression, zone=…) as the first argument",)
             raise
-        job = new_job("", task.name, text, task.client.capture_context(text) if with_context else None, self._options)
+        job = new_job(
+            "", task.name, text, task.client.capture_context(text) if with_context else None, undelayed(self._options)
+        )
         return task._completed(job, args, kwargs)
 
     def _map(self, iterables: Sequence[Any], **settings: Any) -> mapping.Map:
@@ -510,7 +522,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             failure = error
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
-            is_complete = task.fair is None and task._recorder is None and task.batching is None
+            is_complete = task.fair is None and task.unique_key is None and task._recorder is None and task.batching is None
             return new if is_complete else task._completed(new, args, kwargs)
         is_item = task.batching is not None
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits, is_item):
@@ -556,6 +568,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         job_logs: LogMode | None = None,
         version: int = 1,
         retention: Retention | None = None,
+        unique_key: UniqueKey | None = None,
     ) -> None:
         super().__init__(self, options)
         self._client = desk
@@ -582,6 +595,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair
+        self.unique_key = unique_key
         self.on_loop = is_coroutine and not isolated
         """Whether its jobs run on a worker's event loop."""
         called = as_called(function)
@@ -672,6 +686,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         """Add what the task derives from a call."""
         job = job if self._recorder is None else self._recorder.recorded(job, args)
+        job = job if self.unique_key is None else self.unique_key.add_to(job, args, kwargs)
         return job if self.fair is None else self.fair.add_to(job, args, kwargs)
 
     def __set_name__(self, owner: type, name: str) -> None:
@@ -763,10 +778,24 @@ def check_schedule_options(task: str, options: Options, given: Set[str]) -> None
         raise ConfigError(f"every scheduled run of {task} would expire at the same time: pass a duration as expires")
 
 
+def undelayed(options: Options) -> Options:
+    """Return the options for the job of a schedule, which is due at the time of its run whatever delay its task declares."""
+    return replace_fields(options, delay=0, max_delay=None) if options.delay else options
+
+
 def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     """Return the defaults of these tasks as store records."""
     return [
-        TaskRow(task.name, own.queue, own.priority, own.max_attempts, own.expires, task.at_most_once, task.retention)
+        TaskRow(
+            task.name,
+            own.queue,
+            own.priority,
+            own.max_attempts,
+            own.expires,
+            task.at_most_once,
+            task.retention,
+            call_fields(own),
+        )
         for task in tasks
         for own in [task.options]
     ]

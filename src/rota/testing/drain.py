@@ -19,13 +19,13 @@ _BATCH_SIZE = 500
 
 
 def drain_through(
-    app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, **units: float
+    app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, schedules: bool = True, **units: float
 ) -> list[Event]:
     """Advance the app's `Clock` by `span`, running each job in the caller at the time it becomes due.
 
     The duration is seconds, a `timedelta`, or `timedelta` keywords such as `days=1`. This also runs retries, jobs held by a
     rate limit or a cooldown once it allows them, jobs of paused queues when the pause ends, jobs of dead workers when the lease
-    expires, and one job per scheduled run. Raises `ConfigError` if the app's clock is not a `Clock`.
+    expires, and one job per scheduled run, unless `schedules` is false. Raises `ConfigError` if the app has no `Clock`.
 
     >>> clock = Clock()
     >>> app = Rota("memory://", clock=clock)
@@ -44,21 +44,21 @@ def drain_through(
     end = to_timestamp(time_after(clock, span, units), "span")
     if end < to_timestamp(clock.now, "clock"):
         raise ConfigError("drain_through only goes forward in time: pass a duration of zero or more")
-    events = app.drain(queues)
-    while (next_time := _next_event_time(app)) is not None and next_time <= end:
+    events = app.drain(queues, schedules=schedules)
+    while (next_time := _next_event_time(app, schedules)) is not None and next_time <= end:
         clock.set(to_datetime(next_time))
-        events += app.drain(queues)
+        events += app.drain(queues, schedules=schedules)
     if end <= to_timestamp(clock.now, "clock"):  # a task may have moved the clock
         return events
     clock.set(to_datetime(end))
-    return events + app.drain(queues)
+    return events + app.drain(queues, schedules=schedules)
 
 
 async def adrain_through(
-    app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, **units: float
+    app: Rota, span: timedelta | float = 0.0, /, *, queues: Sequence[str] | None = None, schedules: bool = True, **units: float
 ) -> list[Event]:
     """Async variant of `drain_through`. Like `app.adrain`, it runs async tasks on the caller's event loop."""
-    return await app._host.in_thread(lambda: drain_through(app, span, queues=queues, **units))
+    return await app._host.in_thread(lambda: drain_through(app, span, queues=queues, schedules=schedules, **units))
 
 
 def _clock_of(app: Rota) -> Clock:
@@ -71,7 +71,7 @@ def _clock_of(app: Rota) -> Clock:
     return app.clock
 
 
-def _next_event_time(app: Rota) -> Micros | None:
+def _next_event_time(app: Rota, schedules: bool) -> Micros | None:
     """Return the next future time at which a job may become runnable. Jobs that are already due have been drained."""
     now = app.now()
     assert now is not None
@@ -82,8 +82,9 @@ def _next_event_time(app: Rota) -> Micros | None:
     times += [worker.lease_until for worker in app.store.workers()]
     if app._limit_registry is not None:
         times += [status.opens_at for status in list_limits(app.store, app._limit_registry, app.now()) if status.held]
-    if app._schedule_registry is not None:
+    if schedules and app._schedule_registry is not None:
         _, rows = app.store.schedules(now)
         times += [row.next_at for row in rows if (row.task, row.name) in app._schedule_registry.entries and not row.paused]
-    times.append(extended(app.store).due_schedules(0, 0, now).next_at)
+    if schedules:
+        times.append(extended(app.store).due_schedules(0, 0, now).next_at)
     return min((each for each in times if each is not None and now < each != NO_MORE_RUNS), default=None)

@@ -92,6 +92,10 @@ def test_flower(pool):
         assert ("ZeroDivisionError" in failed["exception"], "number / by" in failed["traceback"]) == (True, True)
         assert task(divide.apply_async([1, 1], expires=-1), "REVOKED")["name"] == "divide"
         assert unseen.id not in api("tasks")
+        task(later := divide.apply_async([1, 1], countdown=600), "RECEIVED")
+        assert 'id="task-revoke"' in fetch(f"/task/{later.id}")
+        assert fetch(f"/api/task/revoke/{later.id}", b"")
+        task(later, "REVOKED")
         if pool == "prefork":
             assert "WorkerLostError" in task(crash.delay(), "FAILURE")["exception"]
             task(waiting := wait_for.delay("never"), "STARTED")

@@ -252,6 +252,12 @@ def options():
         assert [app.get(each.id).row.fair for each in results] == ["grace", "vip"]
         assert [drained(each).status for each in results] == ["SUCCESSFUL", "READY"]
 
+    changed = {"tasks": {"shop.tasks.hourly": {"key": lambda customer: customer, "delay": "1h", "replace": True}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        first, second = (tasks.hourly.enqueue("ada") for _ in range(2))
+        assert (first.id, app.get(first.id).status) == (second.id, "scheduled")
+    assert "pass a key" in raises(api.InvalidTask, api.task_with_options(replace=True), tasks.echo.func)
+
 
 anonymous = [lambda: None]
 

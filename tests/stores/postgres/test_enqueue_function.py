@@ -218,3 +218,18 @@ def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
         finally:
             db.execute("reset role; drop owned by sender; drop role sender")
         assert ([job.id for job in odd.jobs()], list(app.jobs())) == ([str(id)], [])
+
+
+def test_a_declared_key_and_delay_apply_or_the_call_is_refused(app, db):
+    app.task(name="constant", key="only", key_until="1h", delay="30s")(lambda: None)
+    app.task(name="computed", key=lambda id: id, key_until="forever")(lambda id: None)
+    app.task(name="debounced", key="only", replace=True)(lambda: None)
+    app.declare()
+    row = app.get(enqueue(db, "'constant'")).row
+    assert (row.key, row.due - row.created_at) == ("only", 30_000_000)
+    enqueue(db, "'computed', key => '7'")
+    lasting = db.execute("select task, expires_at - created_at from rota_keys order by task").fetchall()
+    assert lasting == [("computed", None), ("constant", 3_600_000_000)]
+    for task, message in (("computed", "computes its unique key"), ("debounced", "which SQL cannot do")):
+        with pytest.raises(psycopg.errors.InvalidParameterValue, match=message):
+            enqueue(db, f"'{task}'")

@@ -41,7 +41,11 @@ def url(postgres_server: PostgresServer) -> Iterator[str]:
 
 def test_no_sql_folds_case_or_has_a_backslash() -> None:
     repaired = {"0018_counter_search_path", "0020_enqueue_function"}
-    repaired |= {"0028_fleets", "0033_lasting_keys"}  # their functions set standard_conforming_strings for themselves
+    repaired |= {
+        "0028_fleets",
+        "0033_lasting_keys",
+        "0038_owners",
+    }  # their functions set standard_conforming_strings themselves
     scripts = {name: "\n".join(queries.statements(text)) for _, name, text in queries.migrations("postgres")}
     unsafe = re.compile(r"\\|\b(lower|upper|initcap)\(|\bilike\b|~\*", re.IGNORECASE)
     assert {name for name, text in {**queries.load("postgres"), **scripts}.items() if unsafe.search(text)} == repaired

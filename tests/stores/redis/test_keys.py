@@ -39,7 +39,9 @@ OF_WORKERS = (
     r"worker_takes_requests|worker_requests|quiet_workers|"
     r"leases|sleepers|offers|strangers|running:.*"
 )
-OF_OPERATORS = r"version|tasks|declared|task_expiry|task_retention|pruning|limits|key_sizes|pauses|history:.*"
+OF_OPERATORS = (
+    r"version|tasks|declared|task_expiry|task_retention|task_call_defaults|pruning|limits|key_sizes|pauses|history:.*"
+)
 
 
 @pytest.fixture

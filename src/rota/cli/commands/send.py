@@ -134,12 +134,14 @@ def send(
         return
     _warn_file_arguments(args)
     job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
-    if not job.existed or options["replace"]:
+    replaces = options["replace"] or (job.existed and app._client.defaults(name).replace)
+    if not job.existed or replaces:
         audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])
     if job.existed:
-        effect = "it was replaced" if options["replace"] else "none was added"
+        effect = "it was replaced" if replaces else "none was added"
+        key = "that key" if options["key"] is None else f"the key {options['key']!r}"
         holder = "an unfinished" if options["key_until"] in (None, "finished", "started") else "an earlier"
-        echo(f"rota: {holder} job of {name} has the key {options['key']!r}, so {effect}", err=True)
+        echo(f"rota: {holder} job of {name} has {key}, so {effect}", err=True)
     if not as_json:
         echo(job.id)
     if wait:

@@ -14,6 +14,9 @@ from msgspec.json import Decoder
 from rota.codec.dates import Real, unfaked
 from rota.codec.registry import REGISTERED
 
+_STANDS_FOR = {"LiteralString": str, "TypeGuard": bool, "TypeIs": bool}
+"""Special forms of `typing` and `typing_extensions`, by name."""
+
 
 def is_native(kind: Any) -> bool:
     """Return whether msgspec decodes this annotation, with no more help than `decode_hook`."""
@@ -57,6 +60,10 @@ def unwrap(kind: Any) -> Any:
         origin = get_origin(kind)
         if origin in (Annotated, Final, Required, NotRequired) or getattr(origin, "_name", None) == "ReadOnly":
             kind = get_args(kind)[0]
+        elif getattr(origin or kind, "_name", None) in _STANDS_FOR:
+            return _STANDS_FOR[(origin or kind)._name]
+        elif isinstance(kind, typing.ParamSpecArgs | typing.ParamSpecKwargs):
+            return Any
         elif isinstance(kind, TypeVar):
             kind = union_of(kind.__constraints__) if kind.__constraints__ else kind.__bound__ or Any
         elif isinstance(kind, typing.NewType):
@@ -65,6 +72,23 @@ def unwrap(kind: Any) -> Any:
             kind = substitute(alias.__value__, dict(zip(alias.__type_params__, get_args(kind), strict=False)))
         else:
             return type(None) if kind is None else unfaked(kind)
+
+
+def is_unpacked(kind: Any) -> bool:
+    """Return whether this is a form such as `*tuple[int, str]`, `*Ts` or `Unpack[…]`."""
+    return getattr(kind, "__unpacked__", False) is True or getattr(get_origin(kind), "_name", None) == "Unpack"
+
+
+def tuple_items(arguments: tuple[Any, ...]) -> list[Any]:
+    """Return the annotations of a tuple's items without unpacked forms. `...` follows one that may repeat."""
+    items: list[Any] = []
+    for each in arguments:
+        if is_unpacked(each):
+            inner = each if get_origin(each) is tuple else unwrap(get_args(each)[0])
+            items += tuple_items(get_args(inner)) if get_origin(inner) is tuple else [Any, ...]
+        else:
+            items.append(each)
+    return items
 
 
 def union_of(members: tuple[Any, ...]) -> Any:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from msgspec import Raw
 from msgspec.json import Decoder
@@ -58,6 +58,30 @@ class Native(Converter):
 
     def _is_annotated_with(self, cls: type) -> bool:
         return any(unwrap(each) is cls for each in members_of(self._kind))
+
+
+class Choice(Converter):
+    """A `Literal` of values that msgspec does not take in one, such as the members of an enum."""
+
+    def __init__(self, kind: Any) -> None:
+        self._name = name_of(kind)
+        self._values = {encode_json(value): value for value in get_args(kind)}
+        if len(self._values) < len(get_args(kind)):
+            raise TypeError("two of its values have the same JSON form")
+
+    def dump(self, value: Any, path: str) -> Raw:
+        for text, each in self._values.items():
+            if type(each) is type(value) and each == value:
+                return Raw(text)
+        raise ArgumentsError(f"{path}: expected `{self._name}`, got {brief(value)}; pass a value of the annotated type")
+
+    def load(self, raw: Raw, path: str) -> Any:
+        if (text := encode_json(plain := ANY.load(raw, path))) not in self._values:
+            raise ArgumentsError(f"{path}: expected `{self._name}`, got {brief(plain)}; pass a value of the annotated type")
+        return self._values[text]
+
+    def json_schema(self, schemas: Schemas) -> Schema:
+        return {"enum": [ANY.load(Raw(text), "") for text in self._values]}
 
 
 class Unsupported(Converter):

@@ -9,15 +9,24 @@ from collections import Counter, OrderedDict, abc, defaultdict, deque
 from collections.abc import Callable
 from enum import Enum
 from pathlib import Path
-from typing import Any, get_args, get_origin
+from typing import Any, Literal, get_args, get_origin
 
 import msgspec
 from msgspec import Raw
 
 from rota._utils.signatures import read_signature
-from rota.codec.converters.annotations import field_types, is_native, is_plain, is_union, members_of, name_of, unwrap
+from rota.codec.converters.annotations import (
+    field_types,
+    is_native,
+    is_plain,
+    is_union,
+    members_of,
+    name_of,
+    tuple_items,
+    unwrap,
+)
 from rota.codec.converters.arrays import NumpyArray, is_array_class
-from rota.codec.converters.base import ANY, Native, Reference, Registered, Subclass, Unsupported
+from rota.codec.converters.base import ANY, Choice, Native, Reference, Registered, Subclass, Unsupported
 from rota.codec.converters.containers import Array, Field, Map, Record, Tuple, WholeMap
 from rota.codec.converters.converter import Converter
 from rota.codec.converters.pydantic import is_pydantic, model_keys, pydantic_converter
@@ -95,7 +104,11 @@ class _Builder:
         if is_array_class(cls):
             return NumpyArray(kind)
         if cls is tuple and arguments and arguments[-1] is not ...:
-            return Tuple(tuple, [self.build(each) for each in arguments])
+            items = tuple_items(arguments)
+            repeated = items.index(...) - 1 if ... in items else None
+            return Tuple(tuple, [self.build(each) for each in items if each is not ...], repeated=repeated)
+        if cls is Literal and not is_native(kind):
+            return Choice(kind)
         if cls in _ARRAYS:
             item: Any = arguments[0] if arguments else Any
             return Array(cls, _ARRAYS[cls], self.build(item), Native(list[item]) if is_native(item) else None)
@@ -111,8 +124,8 @@ class _Builder:
             return pydantic_converter(cls)
         if issubclass(cls, tuple) and hasattr(cls, "_fields"):
             types = field_types(kind)
-            items = [self.build(types.get(name, Any)) for name in cls._fields]  # pyright: ignore[reportAttributeAccessIssue]
-            return Tuple(cls, items, len(getattr(cls, "_field_defaults", ())))
+            fields = [self.build(types.get(name, Any)) for name in cls._fields]  # pyright: ignore[reportAttributeAccessIssue]
+            return Tuple(cls, fields, len(getattr(cls, "_field_defaults", ())))
         if fields_of(cls) or _is_typed_dict(cls):
             return Record(cls, self._fields(kind, cls))
         return self._subclass(cls)

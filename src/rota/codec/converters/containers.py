@@ -68,9 +68,10 @@ def read_items(value: Iterable[Any], path: str) -> list[Any]:
 
 
 class Tuple(Converter):
-    """A tuple of fixed length, or a named tuple, whose last `optional` items have defaults."""
+    """A tuple or a named tuple. Its last `optional` items have defaults, or the one at `repeated` occurs 0 to n times."""
 
-    def __init__(self, cls: type, items: Sequence[Converter], optional: int = 0) -> None:
+    def __init__(self, cls: type, items: Sequence[Converter], optional: int = 0, repeated: int | None = None) -> None:
+        self._repeated = repeated
         self._cls = cls
         self._items = items
         self._optional = optional
@@ -85,13 +86,18 @@ class Tuple(Converter):
 
     def json_schema(self, schemas: Schemas) -> Schema:
         items = [item.json_schema(schemas) for item in self._items]
+        if self._repeated is not None:
+            return {"type": "array", "items": {"anyOf": items}, "minItems": len(items) - 1}
         lengths = {"minItems": len(items) - self._optional, "maxItems": len(items)}
         return {"type": "array", "prefixItems": items, "items": {}} | lengths
 
     def _pair(self, items: Sequence[Any], path: str) -> list[tuple[Converter, Any, str]]:
-        if not len(self._items) - self._optional <= len(items) <= len(self._items):
-            raise ArgumentsError(f"{path}: expected {len(self._items)} items, got {len(items)}")
-        return [(self._items[index], item, f"{path}[{index}]") for index, item in enumerate(items)]
+        converters = list(self._items)
+        if (at := self._repeated) is not None:
+            converters[at : at + 1] = [converters[at]] * (len(items) - len(converters) + 1)
+        if not len(converters) - self._optional <= len(items) <= len(converters):
+            raise ArgumentsError(f"{path}: expected {len(converters)} items, got {len(items)}")
+        return [(converters[index], item, f"{path}[{index}]") for index, item in enumerate(items)]
 
 
 class Map(Converter):

@@ -1,4 +1,4 @@
-"""Runs isolated tasks (`isolated=True`) in a separate process, which is killed on timeout, cancellation or shutdown.
+"""Runs isolated tasks (`isolated=True`) in a separate process, which is ended on timeout, cancellation or shutdown.
 
 The child is spawned, or forked by a `ForkServer`. It loads the app and runs one job after another until it is closed or
 killed. Only names, the store's settings, JSON text and outcomes cross the pipe.
@@ -26,8 +26,8 @@ from rota._utils.memory import resident
 from rota._utils.os_signals import is_terminated
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
-from rota.execution.attempt import Attempt
-from rota.execution.isolation.main import MAY_END, STOP, JobRequest, Setting, serve
+from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
+from rota.execution.isolation.main import MAY_END, STOP, Interruption, JobRequest, Setting, serve
 from rota.execution.isolation.process_tree import kill_tree
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
@@ -49,6 +49,10 @@ START_TIMEOUT = 60.0
 """Seconds that a process may take to start and import a task's module. A task's timeout applies instead if it is longer."""
 EXIT_TIMEOUT = 5.0
 """Seconds that an idle process may take to exit before it is killed."""
+_STOP_GRACE = 2.0
+"""Seconds that a stopped task has for its `finally` blocks, and its process to exit."""
+_SHUTDOWN_GRACE = 0.5
+"""The same at the end of a shutdown, which releases the job after one second."""
 _POLL_INTERVAL = 0.1
 """Seconds between checks for a stop request."""
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
@@ -75,6 +79,13 @@ SignalFor = Callable[[Attempt], StopSignal | None]
 """Returns the signal for a job that must stop, or `None` to kill its process at once."""
 
 
+def stop_signal(attempt: Attempt) -> StopSignal | None:
+    """The usual `SignalFor`. A lost job gets none: its cleanup could undo the work of its next attempt."""
+    if attempt.stop == LOST or attempt.ending_until or sys.platform == "win32":
+        return None
+    return StopSignal(signal.SIGTERM, _SHUTDOWN_GRACE if attempt.stop == SHUTDOWN else _STOP_GRACE)
+
+
 class Child:
     """A process for isolated tasks, used by one thread at a time. It starts with the first job, and again after a kill."""
 
@@ -82,7 +93,7 @@ class Child:
         self,
         index: int = 0,
         fork_server: ForkServer | None = None,
-        signal_for: SignalFor | None = None,
+        signal_for: SignalFor = stop_signal,
         on_relay: Callable[[Any], object] = lambda _: None,
     ) -> None:
         self.index = index
@@ -356,16 +367,16 @@ class Child:
 
     def _signal(self, attempt: Attempt, on_start: Callable[[Attempt], object]) -> Outcome | None:
         """Send a job that must stop its signal, if it has one. Return the outcome if it succeeds; otherwise let it exit."""
-        if self._signal_for is None or attempt.started is None or (sent := self._signal_for(attempt)) is None:
+        if attempt.started is None or (sent := self._signal_for(attempt)) is None:
             return None
         assert self._pipe is not None
         assert self._process is not None
         assert self._process.pid is not None
         deadline, self._signalled = monotonic() + sent.grace, sent
         with suppress(EOFError, OSError):  # the process has exited
-            self._pipe.send(STOP)
+            self._pipe.send(Interruption(attempt.stop if attempt.interrupted and attempt.stop else TIMED_OUT, sent.may_succeed))
             os.kill(self._process.pid, sent.number)
-            while not self._refused and monotonic() < deadline:
+            while not self._refused and monotonic() < deadline and attempt.stop != LOST:
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
                     if sent.may_succeed and isinstance(outcome, Succeeded):
                         return outcome

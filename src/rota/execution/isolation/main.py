@@ -10,9 +10,12 @@ import threading
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from functools import partial
 from types import FrameType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
+from rota._utils import sentry_scope
+from rota._utils.alarm import raise_from_handler
 from rota._utils.clock import Micros
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
@@ -50,6 +53,19 @@ JobRequest = tuple[Claimed, Setting | None, list[Claimed], object]
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
+
+
+class Interruption(NamedTuple):
+    """The message that announces a stop signal. One that comes without it is a service manager's, and is ignored."""
+
+    reason: str
+    may_succeed: bool
+
+
+class Terminated(SystemExit):
+    """Raised in an isolated task before its process is killed, so that its `finally` blocks run."""
+
+
 MAY_END = "may end"
 """The reply to `claim_end`. A process that may not gets no reply, and is killed."""
 
@@ -80,7 +96,7 @@ def _forwarded(name: str, unset: object) -> Any:
 class _ForwardingAttempt(Attempt):
     """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
 
-    __slots__ = ("_pid", "_pipe", "_send")
+    __slots__ = ("_interruption", "_pid", "_pipe", "_send")
 
     progress = _forwarded("progress", None)
     awaited_queue = _forwarded("awaited_queue", None)
@@ -91,13 +107,29 @@ class _ForwardingAttempt(Attempt):
         self._send = send
         self._pipe = pipe
         self._pid = os.getpid()
+        self._interruption: Interruption | None = None
         super().__init__(job, task, worker)
 
     def must_stop(self) -> bool:
-        # Until `claim_end`, the worker sends nothing but `STOP`, which `serve` discards afterwards.
+        # Until `claim_end`, the worker sends only requests to stop, which `serve` discards afterwards.
         if self.ended is None and not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
         return super().must_stop()
+
+    def accept_interruption(self) -> bool:
+        """Read the worker's messages, and return whether they announce a signal. Only a signal handler calls this."""
+        if self.flow is None or self.ended is not None or self._interruption is not None or os.getpid() != self._pid:
+            return False
+        while not self.ending_until and self._pipe.poll(0):
+            self.request_stop(SHUTDOWN)
+            if isinstance(message := self._pipe.recv(), Interruption):
+                self._interruption, self.stop, self.stop_noticed = message, message.reason, True
+                return True
+        return False
+
+    @property
+    def is_terminated(self) -> bool:
+        return self._interruption is not None and not self._interruption.may_succeed
 
     def claim_end(self, returned: bool = False) -> bool:
         if not self.ending_until and os.getpid() == self._pid:  # a process that the task forked must not use the pipe
@@ -183,8 +215,9 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     import multiprocessing
 
     global given
-    for number in {signal.SIGINT, signal.SIGTERM, TERMINATE}:
+    for number in {signal.SIGINT, TERMINATE}:
         install_handler(number, _ignore_signal)
+    raise_on_stop(signal.SIGTERM, Terminated)
     lead_tree()
     task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
@@ -200,7 +233,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
         send("ready", "", None)
     while True:
         try:
-            while (request := pipe.recv()) in (STOP, MAY_END):
+            while (request := pipe.recv()) in (STOP, MAY_END) or isinstance(request, Interruption):
                 pass
         except (EOFError, OSError):
             break
@@ -216,6 +249,19 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
         runtime.close()
     caller_loop.close()
     _stop_executors()
+
+
+def raise_on_stop(number: int, error: type[BaseException]) -> None:
+    """Raise `error` in the running task if the worker stops it with this signal. An async task is cancelled instead."""
+    install_handler(number, partial(_on_stop_signal, error))
+
+
+def _on_stop_signal(error: type[BaseException], _number: int, frame: FrameType | None) -> None:
+    if (attempt := _running) is not None and attempt.accept_interruption():
+        if not attempt.task.is_coroutine:
+            raise_from_handler(error, frame)
+        elif attempt.cancel is not None:
+            attempt.cancel()
 
 
 def relay(payload: object) -> bool:
@@ -297,7 +343,10 @@ def _perform(
     if attempt.wrapped:
         send("wrapped", job.id, None)
     if attempt.raised is not None:
-        send("raised", job.id, describe_error(attempt.raised.error))
+        if attempt.context is not None and (details := attempt.context.run(sentry_scope.exported)):
+            send("sentry", job.id, details)
+        if not attempt.is_terminated:  # the worker has its own error, with the stack at the timeout
+            send("raised", job.id, describe_error(attempt.raised.error))
         attempt.free_error()
     send("ended", job.id, outcome)
     context.run(stack.close)

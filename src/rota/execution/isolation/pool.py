@@ -35,7 +35,7 @@ class ChildPool:
         """Forks the processes, which are otherwise spawned. The pool closes it."""
         self.prestart_timeout = child_process.START_TIMEOUT
         """Seconds after which `prestart` kills a process that is not ready."""
-        self.signal_for: SignalFor | None = None
+        self.signal_for: SignalFor = child_process.stop_signal
         self.around_job: Callable[[Attempt], AbstractContextManager[object]] = lambda _: nullcontext()
         """Entered in the worker's own process while an isolated one has the job. Its value becomes `main.given` there."""
         self.on_relay: Callable[[Any], object] = lambda _: None

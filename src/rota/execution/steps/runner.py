@@ -717,6 +717,8 @@ class Steps:
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
                 running_step.reset(token)
+        if self._run.attempt.is_terminated:  # the function has swallowed that, so its value may be incomplete
+            self._run.stop()
         if call.halted and (halt := self.halt) is not None:
             raise halt
 

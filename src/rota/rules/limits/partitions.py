@@ -120,6 +120,13 @@ def fair_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mappi
     return _text(fair_text, _call(key, names, arguments, label, "key"), label)
 
 
+def unique_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mapping[str, object]) -> str | None:
+    """Return a job's unique key. A string stays as it is, so that it equals that of `using`. Raises `BadKey`."""
+    label = f"the unique key of task {task}"
+    value = _call(key, names, arguments, label, "key")
+    return value if isinstance(value, str) else _text(fair_text, value, label)
+
+
 def batch_key(by: Key, task: str, arguments: Mapping[str, object]) -> str:
     """Return the value of a batch's `by` for an item. Raises `BadKey`."""
     label = f"`by` of task {task}"

@@ -153,7 +153,7 @@ _key_holders = msgpack.Decoder(list[int | str]).decode
 _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
-_tasks = msgpack.Decoder(list[tuple[str, list[Any], Micros | None, bool, str]]).decode
+_tasks = msgpack.Decoder(list[tuple[str, list[Any], Micros | None, bool, str, str]]).decode
 _retentions = json.Decoder(dict[str, dict[State, Micros]]).decode
 retention = json.Decoder(dict[State, Micros]).decode
 _encode = msgpack.Encoder().encode
@@ -470,9 +470,9 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
     rows = []
-    for name, defaults, expires, once, kept in sorted(_tasks(reply)):
+    for name, defaults, expires, once, kept, calls in sorted(_tasks(reply)):
         queue, priority, max_attempts = known(defaults, _Task)
-        rows.append(TaskRow(name, queue, priority, max_attempts, expires, once, retention(kept)))
+        rows.append(TaskRow(name, queue, priority, max_attempts, expires, once, retention(kept), json.decode(calls)))
     return rows
 
 

@@ -178,7 +178,10 @@ class RedisStore(
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         if tasks:
-            values = [(*astuple(task)[:-1], json.encode(task.retention).decode() if task.retention else None) for task in tasks]
+            values = [
+                (*own, *(json.encode(each).decode() if each else None for each in (kept, calls)))
+                for *own, kept, calls in map(astuple, tasks)
+            ]
             self._ready().run("declare", values, TASK_RETENTION.layout if any(task.retention for task in tasks) else None)
 
     def declared(self, name: str) -> TaskRow | None:

@@ -28,21 +28,22 @@ insert into rota_migrations (version, name, applied_at) values (:number, :name, 
 
 -- name: declare
 -- Store a task's defaults. Writes nothing if they are unchanged.
-insert into rota_tasks (name, queue, priority, max_attempts, expires, at_most_once, retention)
-values (:name, :queue, :priority, :max_attempts, :expires, :at_most_once, :retention)
+insert into rota_tasks (name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults)
+values (:name, :queue, :priority, :max_attempts, :expires, :at_most_once, :retention, :call_defaults)
 on conflict (name) do update
 set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts, expires = excluded.expires,
-    at_most_once = excluded.at_most_once, retention = excluded.retention
+    at_most_once = excluded.at_most_once, retention = excluded.retention, call_defaults = excluded.call_defaults
 where rota_tasks.queue <> excluded.queue
    or rota_tasks.priority <> excluded.priority
    or rota_tasks.max_attempts <> excluded.max_attempts
    or coalesce(rota_tasks.expires, 0) <> coalesce(excluded.expires, 0)
    or rota_tasks.at_most_once <> excluded.at_most_once
    or coalesce(rota_tasks.retention, '') <> coalesce(excluded.retention, '')
+   or coalesce(rota_tasks.call_defaults, '') <> coalesce(excluded.call_defaults, '')
 
 -- name: declared
 -- A task's defaults.
-select name, queue, priority, max_attempts, expires, at_most_once, retention from rota_tasks where name = :name
+select name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults from rota_tasks where name = :name
 
 -- name: lock_own_jobs
 -- Those of these jobs that belong to a worker, locked until the transaction ends.
@@ -198,7 +199,7 @@ where id in :ids
 
 -- name: declarations
 -- The defaults of every task.
-select name, queue, priority, max_attempts, expires, at_most_once, retention from rota_tasks order by name
+select name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults from rota_tasks order by name
 
 -- fragment: count_differences
 select queue, task, state, sum(jobs), min(oldest)

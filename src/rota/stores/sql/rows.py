@@ -68,9 +68,16 @@ def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     return "insert", {"jobs": as_json([astuple(job) for job in jobs]), "now": now}
 
 
+def task_params(task: TaskRow) -> Params:
+    texts = {"retention": task.retention, "call_defaults": task.call_defaults}
+    return msgspec.structs.asdict(task) | {name: as_json(value) if value else None for name, value in texts.items()}
+
+
 def task(row: Row) -> TaskRow:
-    name, queue, priority, max_attempts, expires, at_most_once, kept = row
-    return TaskRow(name, queue, priority, max_attempts, expires, bool(at_most_once), retention(kept))
+    name, queue, priority, max_attempts, expires, at_most_once, kept, calls = row
+    return TaskRow(
+        name, queue, priority, max_attempts, expires, bool(at_most_once), retention(kept), msgspec.json.decode(calls or "{}")
+    )
 
 
 def retention(text: str | None) -> dict[State, Micros]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import (
@@ -133,7 +133,7 @@ class SqlStore(
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         calls: list[Call] = [
-            ("declare", asdict(task) | {"retention": rows.as_json(task.retention) if task.retention else None})
+            ("declare", rows.task_params(task))
             for task in sorted(tasks, key=lambda task: task.name)  # sorted, so that concurrent calls cannot deadlock
         ]
         if calls:

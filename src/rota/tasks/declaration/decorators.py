@@ -58,6 +58,12 @@ class Decorated:
     def __signature__(self) -> inspect.Signature:
         return self._outside[0]
 
+    @property
+    def decorator_names(self) -> list[str]:
+        """For messages. `functools.wraps` replaces a wrapper's name, but not that of its code."""
+        names = (getattr(_code(layer), "co_qualname", type(layer).__qualname__) for layer in _layers(self._function)[:-1])
+        return [name.rpartition(".<locals>")[0] or name for name in names]
+
     def recorded(self, job: NewJob, args: tuple[Any, ...]) -> NewJob:
         """Add to a new job how many arguments were passed by position, if a wrapper could tell the difference."""
         names, needed, most = self._positions

@@ -14,7 +14,7 @@ from rota._utils.celery_hints import celery_hint
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.limits import Limit, key_arguments, limits_of
-from rota.rules.options import check_timeout
+from rota.rules.options import CALL_DEFAULTS, check_timeout
 from rota.rules.retry import DEFAULT
 from rota.rules.retry.policies import Never, policy_of
 from rota.tasks.batches import REFUSED_OPTIONS
@@ -24,6 +24,7 @@ from rota.tasks.task import CALL_OPTIONS, TaskDefaults
 OPTIONS = tuple(TaskDefaults.__annotations__)
 _REFUSED = {
     **dict.fromkeys((*CALL_OPTIONS, "connection"), "it is an option of one job, so pass it to task.using(…)"),
+    **dict.fromkeys(CALL_DEFAULTS, "set it on a task, or pass it to task.using(…)"),
     "name": "each task needs a name of its own",
     "version": "it counts the changes to one task's steps, so set it on that task",
 }

@@ -219,6 +219,10 @@ class Map:
             raise ConfigError(f"kwargs={brief(self.kwargs)}: pass a dict of the arguments that all items share")
         if self.options.key is not None:
             raise ConfigError(f"with one key, all items of {task.name}.map would be one job: omit key")
+        if self.options.computes_key:
+            raise ConfigError(
+                f"{task.name} declares a key, so items could share a job: use enqueue_many, or map a task without one"
+            )
         if not task.keep_result and not task.signature.returns_none():
             raise ConfigError(f"{task.name}.map yields results: declare the task with keep_result=True, or with `-> None`")
         if not app.eager and State.SUCCEEDED not in task.kept:

@@ -21,7 +21,7 @@ from rota.model.context_facts import METADATA
 from rota.rules.explain import Explanation
 from rota.rules.limits import Declared
 from rota.rules.search import Hidden
-from rota.tasks.limits.fairness import FairKey
+from rota.tasks.declaration.keys import FairKey
 
 SECRET_WORDS = (
     *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
@@ -34,7 +34,7 @@ TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
 _NOT_SHOWN = Hidden("[not shown]")
 _MAX_DEPTH = 50
-_TRACE_FIELDS = ("traceparent", "tracestate", "baggage")
+_TRACE_FIELDS = ("traceparent", "tracestate", "baggage", "sentry-trace", "sentry-baggage")
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
 _ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")

@@ -141,7 +141,12 @@ def children_of(task: object, client: Enqueuer) -> Children:
             )
         raise ConfigError(f"{children.task} belongs to another app: gather takes a task of the running job's app")
     options = children.options
-    refused = {"key": options.key, "sequence": options.sequence, "after": options.after, "connection": connection}
+    if options.has_key:
+        raise ConfigError(
+            f"the jobs of a gather cannot have `key`, because they must be its own: omit it for {children.task}, or if that "
+            "task declares it, gather another that calls its function"
+        )
+    refused = {"sequence": options.sequence, "after": options.after, "connection": connection}
     for option, value in refused.items():
         if value is not None:
             raise ConfigError(f"the jobs of a gather cannot have `{option}`: omit it for {children.task}")

@@ -1,11 +1,11 @@
 -- flags: none
 -- Store the declared defaults of tasks: [now, tasks, version]. A task is [name, queue, priority, max attempts, expires, at most
--- once, retention]. `version` is the layout that they need, if any.
+-- once, retention, call defaults]. `version` is the layout that they need, if any.
 
 if input[3] then require_version(input[3]) end
 local key = tasks_key()
 for _, task in ipairs(input[2]) do
-  local name, queue, priority, max_attempts, expires, at_most_once, retention = unpack(task, 1, 7)
+  local name, queue, priority, max_attempts, expires, at_most_once, retention, calls = unpack(task, 1, 8)
   local found = call('HGET', key, name)
   local defaults = found and cmsgpack.unpack(found) or {}
   defaults[1], defaults[2], defaults[3] = queue, priority, max_attempts
@@ -13,5 +13,6 @@ for _, task in ipairs(input[2]) do
   if expires then call('HSET', TASK_EXPIRY, name, pack(expires)) else call('HDEL', TASK_EXPIRY, name) end
   call(at_most_once and 'SADD' or 'SREM', ONCE_TASKS, name)
   if retention then call('HSET', TASK_RETENTION, name, retention) else call('HDEL', TASK_RETENTION, name) end
+  if calls then call('HSET', TASK_CALL_DEFAULTS, name, calls) else call('HDEL', TASK_CALL_DEFAULTS, name) end
 end
 return done(pack(nil))

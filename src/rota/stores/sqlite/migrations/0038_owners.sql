@@ -14,3 +14,6 @@ alter table rota_workers add column queue_slots text;
 
 -- The name of the supervisor that has started a worker.
 alter table rota_workers add column supervisor text;
+
+-- The unique key, debounce and delay that a task declares, as a JSON object. Null if it declares none.
+alter table rota_tasks add column call_defaults text;

@@ -21,6 +21,7 @@ local TASK_EXPIRY = base .. ':task_expiry'
 
 -- The retention of the tasks that declare one.
 local TASK_RETENTION = base .. ':task_retention'
+local TASK_CALL_DEFAULTS = base .. ':task_call_defaults'
 
 -- The tasks that are declared with `at_most_once`.
 local ONCE_TASKS = base .. ':at_most_once'

@@ -1,0 +1,160 @@
+"""Sentry: a scope and a span for each attempt, and one event for a job that fails. Requires the `sentry` extra."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import copy_context
+from typing import Any
+from weakref import WeakSet
+
+from rota._utils.text import safe_repr
+from rota.app import Rota
+from rota.codec.failures import task_traceback
+from rota.codec.remote_errors import RemoteError, rebuild_error
+from rota.errors import ConfigError, DriverMissing
+from rota.execution.attempt import Attempt
+from rota.model.control import Snooze, Suspend, find_job_control
+from rota.tasks.current_job import CurrentJob, attempt_of
+from rota.tasks.events import Event, EventKind
+from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt
+from rota.tasks.redaction.logs import masked, secrets_in
+from rota.tasks.redaction.values import REDACTED, Redactor
+
+try:
+    import sentry_sdk
+    from sentry_sdk import new_trace  # noqa: F401  # not before version 3
+    from sentry_sdk.scope import add_global_event_processor
+    from sentry_sdk.utils import event_from_exception
+except ImportError as missing:
+    raise DriverMissing("the Sentry integration needs sentry-sdk 3 or newer: pip install 'rota[sentry]'") from missing
+
+__all__ = ["instrument"]
+
+log = logging.getLogger("rota")
+
+_HEADERS = {"sentry-trace": "sentry-trace", "sentry-baggage": "baggage"}
+"""Sentry's trace headers by their names in a job's metadata, where `baggage` is OpenTelemetry's."""
+_FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra")
+"""The parts of an event that may quote an argument."""
+_instrumented: WeakSet[Rota] = WeakSet()
+
+
+def instrument(app: Rota) -> None:
+    """Report the app's failed jobs to Sentry. Call it at the top level of the module that creates the app.
+
+    A job that fails for good becomes one event, named after its task, in the trace of the request that enqueued it. The event
+    has what the task told Sentry, and none of its secret arguments. A second call logs a warning and changes nothing.
+
+    >>> from rota import Rota
+    >>> instrument(Rota("memory://"))
+    """
+    if not isinstance(app, Rota):
+        raise ConfigError(f"instrument got {type(app).__name__}, not an app: pass your Rota instance")
+    if app in _instrumented:
+        log.warning("the app already reports to Sentry, so this call of instrument has no effect: call it once")
+        return
+    _instrumented.add(app)
+    hooks = _Hooks(app)
+    app.on_enqueue(_propagate)
+    app.around(hooks.process)
+    app.on_failure(hooks.failed)
+
+
+def _propagate(call: EnqueueCall) -> None:
+    if call.schedule is None and sentry_sdk.is_initialized():  # a scheduled run has no caller
+        headers = {"sentry-trace": sentry_sdk.get_traceparent(), "sentry-baggage": sentry_sdk.get_baggage()}
+        call.metadata.update({name: value for name, value in headers.items() if value})
+        call.per_item.update(_HEADERS)
+
+
+class _Hooks:
+    def __init__(self, app: Rota) -> None:
+        self._app = app
+
+    def process(self, job: CurrentJob) -> Iterator[None]:
+        attributes: dict[str, Any] = {
+            "sentry.op": "queue.process",
+            "sentry.segment.name.source": "task",
+            "messaging.system": "rota",
+            "messaging.message.id": job.id,
+            "messaging.destination.name": job.queue,
+            "messaging.message.retry.count": job.attempt - 1,
+        }
+        waiting = None
+        with self._scope(job, is_new=True), sentry_sdk.start_span(name=job.task, attributes=attributes, parent_span=None):
+            try:
+                yield
+            except BaseException as error:
+                if not isinstance(find_job_control(error), Snooze | Suspend):
+                    raise
+                waiting = error  # no error of the span
+        if waiting is not None:
+            raise waiting
+
+    def failed(self, job: CurrentJob, failure: FailedAttempt) -> None:
+        if failure.final and sentry_sdk.is_initialized():
+            attempt = attempt_of(job)
+            own = attempt if isinstance(attempt, Attempt) else None
+            kept = own.context if own is not None and own.wrapped else None
+            remote = own.error.remote if own is not None and own.error is not None else None
+            error = failure.error or rebuild_error(remote or _unraised(failure))
+            (copy_context() if kept is None else kept.copy()).run(self._capture, job, error, is_new=kept is None)
+
+    def _capture(self, job: CurrentJob, error: BaseException, *, is_new: bool) -> None:
+        with self._scope(job, is_new=is_new):
+            exc_info: Any = type(error), error, task_traceback(error)
+            event, hint = event_from_exception(exc_info, mechanism={"type": "rota", "handled": False})
+            if exc_info[2] is None:  # without frames, the timeouts or losses of all tasks would be one issue
+                event["fingerprint"] = ["rota", job.task, type(error).__qualname__]
+            sentry_sdk.capture_event(event, hint)
+
+    @contextmanager
+    def _scope(self, job: CurrentJob, *, is_new: bool) -> Iterator[None]:
+        with sentry_sdk.isolation_scope() as scope:
+            if is_new:
+                scope.clear_breadcrumbs()
+                metadata = job.metadata
+                sentry_sdk.continue_trace({header: metadata[name] for name, header in _HEADERS.items() if name in metadata})
+            sentry_sdk.get_current_scope().set_transaction_name(job.task, source="task")
+            scope.set_context("rota", {"id": job.id, "task": job.task, "queue": job.queue, "attempt": job.attempt})
+            claims = [each._claimed for each in job.batch]
+
+            def redact(event: Any, _hint: object) -> Any:
+                redactor = Redactor(self._app.tasks)
+                secrets = secrets_in((each.args, redactor.arguments(each)) for each in claims)
+                return event | {name: _without(secrets, redactor, event[name]) for name in _FREE_TEXT if name in event}
+
+            sentry_sdk.get_current_scope().add_event_processor(redact)
+            yield
+
+
+def _unraised(failure: FailedAttempt) -> RemoteError:
+    return RemoteError("rota", failure.type, failure.message, ())
+
+
+def _without(secrets: set[str], redactor: Redactor, value: Any) -> Any:
+    match value:
+        case str():
+            return masked([value], secrets)[0]
+        case list() | tuple():
+            return [_without(secrets, redactor, each) for each in value]
+        case dict():
+            return {
+                name: str(REDACTED) if redactor.is_secret(str(name), each) else _without(secrets, redactor, each)
+                for name, each in value.items()
+            }
+        case int() | float() | None:
+            return value
+        case _:  # Sentry will send its `repr`
+            shown = masked([text := safe_repr(value)], secrets)[0]
+            return value if shown == text else shown
+
+
+@add_global_event_processor
+def _without_logged_failure(event: Any, hint: Any) -> Any:
+    """Drop what Sentry's logging integration makes of the line about a failed job."""
+    logged = getattr(hint.get("log_record"), "rota", None)
+    is_reported = isinstance(logged, Event) and logged.kind is EventKind.FAILED
+    return None if is_reported and any(logged.task in app.tasks for app in list(_instrumented)) else event  # type: ignore[union-attr]

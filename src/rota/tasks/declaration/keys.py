@@ -1,0 +1,75 @@
+"""The functions that compute the unique key and the fairness key of a task's jobs when they are enqueued."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
+from typing import Any
+
+from msgspec.structs import replace
+
+from rota._utils.signatures import read_signature
+from rota.errors import ArgumentsError, ConfigError
+from rota.model import NewJob
+from rota.rules.limits import Key, key_arguments
+from rota.rules.limits.partitions import Binder, argument_binder, fair_key, unique_key
+from rota.rules.options import check_name
+from rota.tasks.declaration.decorators import as_called
+from rota.tasks.dependencies.outputs import Output
+
+
+class _KeyFunction:
+    """Raises `ConfigError` if the option is not a function of the task's arguments."""
+
+    _option: str
+    _label: str
+
+    def __init__(self, task: str, function: Callable[..., Any], key: Key) -> None:
+        self._task = task
+        self._function = as_called(function)
+        self._key = key
+        try:
+            signature = read_signature(self._function)
+        except (TypeError, NameError):  # the first enqueue reports that
+            signature = None
+        self.arguments = key_arguments(f"the function of `{self._option}`", key, task, signature, self._option)
+        """The names of the arguments that the function takes, or `None` for all."""
+
+    @cached_property
+    def _bind(self) -> Binder:
+        return argument_binder(read_signature(self._function))
+
+    def _arguments(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Mapping[str, Any]:
+        arguments = self._bind(args, kwargs)
+        for name, value in arguments.items() if job.after else ():
+            if isinstance(value, Output) and (self.arguments is None or name in self.arguments):
+                raise ArgumentsError(
+                    f"{self._task}: {name} cannot be a job's output, because the {self._label} reads it: pass a value, or "
+                    f"give the key with using({self._option}=…)"
+                )
+        return arguments
+
+
+class FairKey(_KeyFunction):
+    _option, _label = "fair", "fairness key"
+
+    def add_to(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> NewJob:
+        """Return the job with the key for these arguments, unless it has one. Raises `ArgumentsError`."""
+        if job.fair is not None:
+            return job
+        return replace(job, fair=fair_key(self._key, self.arguments, self._task, self._arguments(job, args, kwargs)))
+
+
+class UniqueKey(_KeyFunction):
+    _option, _label = "key", "unique key"
+
+    def add_to(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> NewJob:
+        """Like `FairKey.add_to`. If the function returns `None`, the job is not unique."""
+        if job.key is not None:
+            return job
+        if (key := unique_key(self._key, self.arguments, self._task, self._arguments(job, args, kwargs))) is None:
+            return replace(job, key_waiting=False, key_for=None, replace=False, max_delay=None)
+        try:
+            return replace(job, key=check_name("key", key))
+        except ConfigError as error:
+            raise ArgumentsError(f"the function of `key` of task {self._task} returned an invalid {error}") from None

@@ -1,0 +1,66 @@
+"""Tasks that tell Sentry something and fail. Every process appends its events to the file `SENTRY_EVENTS`."""
+
+import asyncio
+import json
+import logging
+import os
+import threading
+from pathlib import Path
+
+import sentry_sdk
+from sentry_sdk.integrations.dedupe import DedupeIntegration
+from sentry_sdk.integrations.logging import LoggingIntegration
+from sentry_sdk.transport import Transport
+
+from rota import Rota, current_job
+from rota.sentry import instrument
+
+
+class ToFile(Transport):
+    def capture_envelope(self, envelope):
+        if event := envelope.get_event():
+            with Path(os.environ["SENTRY_EVENTS"]).open("a") as file:
+                file.write(json.dumps(event) + "\n")
+
+
+integrations = [LoggingIntegration(event_level=logging.ERROR), DedupeIntegration()]
+sentry_sdk.init("http://key@127.0.0.1/1", transport=ToFile, default_integrations=False, integrations=integrations)
+app = Rota(os.environ["SENTRY_STORE"], defaults={"max_attempts": 2, "retry": "0s"})
+if os.environ["SENTRY_INSTRUMENT"]:
+    instrument(app)
+
+
+def tell(who):
+    sentry_sdk.set_user({"id": who})
+    sentry_sdk.set_tag(who, "yes")
+    sentry_sdk.add_breadcrumb(message=f"asked for {who}")
+
+
+@app.task(name="thread")
+def thread(who: str, password: str) -> None:
+    tell(who)
+    raise ValueError(f"{password} is wrong")
+
+
+isolated = app.task(name="isolated", isolated=True)(thread.function)
+
+
+@app.task(name="coroutine")
+async def coroutine(who: str, password: str) -> None:
+    tell(who)
+    await asyncio.sleep(0)
+    raise ValueError("wrong")
+
+
+@app.task(name="overdue", timeout=0.3, max_attempts=1)
+def overdue(who: str, password: str) -> None:
+    tell(who)
+    while current_job()._attempt.ended is None:
+        threading.Event().wait(0.02)
+
+
+def main():
+    with app.beside(concurrency=4), sentry_sdk.start_span(name="request"):
+        print(sentry_sdk.get_traceparent())
+        for job in [task.enqueue(task.name, "hunter" + "2!") for task in (thread, isolated, coroutine, overdue)]:
+            job.wait(60)

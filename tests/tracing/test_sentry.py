@@ -1,0 +1,35 @@
+"""What the real SDK sends for a failed job, with its logging integration alone and with Rota's."""
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+
+@pytest.mark.parametrize("instrumented", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_failed_job_is_one_event_with_what_its_task_has_set(instrumented, tmp_path):
+    file = tmp_path / "events"
+    settings = {
+        "SENTRY_EVENTS": str(file),
+        "SENTRY_STORE": f"sqlite:///{tmp_path}/jobs.db",
+        "SENTRY_INSTRUMENT": "1" * instrumented,
+    }
+    command = [sys.executable, "-c", "import sentry_tasks; sentry_tasks.main()"]
+    printed = subprocess.run(
+        command, cwd=Path(__file__).parent, env=os.environ | settings, capture_output=True, text=True, check=True
+    )
+    events = [event for line in file.read_text().splitlines() if "exception" in (event := json.loads(line))]
+    assert sorted(event["user"]["id"] for event in events) == ["coroutine", "isolated", "overdue", "thread"]
+    for event in events:
+        who = event["user"]["id"]
+        assert event["tags"] == {who: "yes"}
+        assert [each["message"] for each in event["breadcrumbs"]["values"] if "asked" in each["message"]][-1:] == [
+            f"asked for {who}"
+        ]
+        if instrumented:
+            assert (event["transaction"], event["contexts"]["rota"]["task"]) == (who, who)
+            assert event["contexts"]["trace"]["trace_id"] == printed.stdout.partition("-")[0]
+            assert "hunter2!" not in json.dumps(event)
