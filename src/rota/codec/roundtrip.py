@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import marshal
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence, Set
 from datetime import datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
+from functools import partial
 from math import isfinite
-from typing import TYPE_CHECKING, NamedTuple
+from operator import eq
+from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
 from msgspec import Raw, UnsetType
 
 from rota._utils.lazy_modules import LazyModule
+from rota._utils.type_cache import once_per_type
 from rota.codec.dates import Real
 from rota.codec.subclasses import as_builtin
 from rota.codec.values import brief, children, describe_type, fields_of, is_model
@@ -35,6 +38,9 @@ class Loss(NamedTuple):
     original: object
     decoded: object
 
+    def under(self, step: str) -> Loss:
+        return self._replace(path=step + self.path)
+
 
 def find_loss(original: object, decoded: object, path: str, *, annotated: bool = False) -> Loss | None:
     """Return the first part that differs, or `None` if there is none, apart from the conversions that `rota.codec` lists.
@@ -45,9 +51,10 @@ def find_loss(original: object, decoded: object, path: str, *, annotated: bool =
     if not annotated and isinstance(original, Enum) and original is not decoded:
         return Loss(path, original, decoded)
     try:
-        return _find(original, decoded, path)
+        loss = _find(original, decoded)
     except RecursionError as error:
         raise _too_deep(path) from error
+    return loss and loss.under(path)
 
 
 def has_subclass(value: object) -> bool:
@@ -110,13 +117,44 @@ def _too_deep(path: str) -> ArgumentsError:
     return ArgumentsError(f"{path} is nested too deeply: pass flatter data")
 
 
-def _find(original: object, decoded: object, path: str) -> Loss | None:
+def _find(original: object, decoded: object) -> Loss | None:
+    """The path of the result starts at `original`. Each caller prepends its own step, so a match builds no text."""
     kind = type(original)
-    if kind in EXACT_TYPES and kind is type(decoded):
-        return None if original == decoded else Loss(path, original, decoded)
-    if _same_plain_data(original, decoded):
+    if kind is type(decoded) or _generic_origin(kind) is _generic_origin(type(decoded)):
+        return _comparison_for(kind)(original, decoded)
+    if _same_plain_data(original, decoded) or ((kind, type(decoded)) in _ACCEPTED and original == decoded):
         return None
-    return _compare(original, decoded, path)
+    if type(original) is tuple and type(decoded) is list:
+        return _compare_items(original, decoded)
+    plain = as_builtin(original)
+    if type(plain) is not kind and not _hides_values(original):
+        loss = _find(plain, decoded)
+        return Loss("", original, decoded) if loss and loss.original is plain else loss
+    return Loss("", original, decoded)
+
+
+@once_per_type
+def _comparison_for(kind: type) -> Callable[[Any, Any], Loss | None]:
+    """Return the function that compares two values of this type."""
+    if kind in EXACT_TYPES:
+        return partial(_compare_with, eq)
+    if issubclass(kind, list | tuple):
+        return _compare_items
+    if issubclass(kind, dict):
+        return _compare_dicts
+    if issubclass(kind, set | frozenset):
+        return _compare_sets
+    if issubclass(kind, Decimal):
+        return _compare_decimals
+    if issubclass(kind, Real.datetime):
+        return partial(_compare_with, _same_datetime)
+    if issubclass(kind, time):
+        return partial(_compare_with, _same_time)
+    if is_model(kind):
+        return partial(_compare_models, fields_of(kind))
+    if names := fields_of(kind):
+        return partial(_compare_fields, names)
+    return partial(_compare_with, _equal)
 
 
 def _hint(original: object, decoded: object) -> str:
@@ -134,7 +172,7 @@ def _hint(original: object, decoded: object) -> str:
 
 def _same_plain_data(original: object, decoded: object) -> bool:
     # Marshal compares whole trees of built-in types, including the types, at C speed. Version 2 writes no back-references,
-    # so equal data gives equal bytes. Only a match is conclusive: anything else goes on to `_compare`.
+    # so equal data gives equal bytes. Only a match is conclusive.
     try:
         return marshal.dumps(original, 2) == marshal.dumps(decoded, 2)  # type: ignore[arg-type]
     except ValueError:
@@ -142,42 +180,6 @@ def _same_plain_data(original: object, decoded: object) -> bool:
 
 
 _ACCEPTED = frozenset({(int, float), (bytearray, bytes), (memoryview, bytes)})
-
-
-def _compare(original: object, decoded: object, path: str) -> Loss | None:
-    kind = type(original)
-    if kind is not type(decoded) and _generic_origin(kind) is not _generic_origin(type(decoded)):
-        if (kind, type(decoded)) in _ACCEPTED and original == decoded:
-            return None
-        if kind is tuple and type(decoded) is list:
-            return _compare_items(original, decoded, path)  # type: ignore[arg-type]
-        plain = as_builtin(original)
-        if type(plain) is not kind and not _hides_values(original):
-            loss = _find(plain, decoded, path)
-            return Loss(path, original, decoded) if loss and loss.original is plain else loss
-        return Loss(path, original, decoded)
-    match original:
-        case list() | tuple():
-            return _compare_items(original, decoded, path)  # type: ignore[arg-type]
-        case dict():
-            return _compare_dicts(original, decoded, path)  # type: ignore[arg-type]
-        case set() | frozenset():
-            return _compare_sets(original, decoded, path)  # type: ignore[arg-type]
-        case Decimal():
-            # Compare as text: NaN equals nothing, comparing a signalling NaN raises, and 1.0 differs from 1.00.
-            same = str(original) == str(decoded)
-        case Real.datetime():
-            same = _same_datetime(original, decoded)  # type: ignore[arg-type]
-        case time():
-            same = _same_time(original, decoded)  # type: ignore[arg-type]
-        case _ if is_model(kind):
-            extra = (getattr(each, "__pydantic_extra__", None) or {} for each in (original, decoded))
-            return _compare_fields(original, decoded, fields_of(kind), path) or _find(next(extra), next(extra), path)
-        case _ if names := fields_of(kind):
-            return _compare_fields(original, decoded, names, path)
-        case _:
-            same = _equal(original, decoded)
-    return None if same else Loss(path, original, decoded)
 
 
 def _generic_origin(kind: type) -> type:
@@ -190,47 +192,68 @@ def _hides_values(value: object) -> bool:
     return isinstance(value, dict) and any(item is not dict.get(value, key) for key, item in value.items())
 
 
-def _compare_items(
-    original: list[object] | tuple[object, ...], decoded: list[object] | tuple[object, ...], path: str
-) -> Loss | None:
+def _compare_items(original: Sequence[object], decoded: Sequence[object]) -> Loss | None:
+    if _same_plain_data(original, decoded):
+        return None
     if len(original) != len(decoded):
-        return Loss(path, original, decoded)
-    for index, (one, other) in enumerate(zip(original, decoded, strict=True)):
-        if loss := _find(one, other, f"{path}[{index}]"):
-            return loss
+        return Loss("", original, decoded)
+    for index, loss in enumerate(map(_find, original, decoded)):
+        if loss:
+            return loss.under(f"[{index}]")
     return None
 
 
-def _compare_dicts(original: dict[object, object], decoded: dict[object, object], path: str) -> Loss | None:
+def _compare_dicts(original: dict[object, object], decoded: dict[object, object]) -> Loss | None:
+    if _same_plain_data(original, decoded):
+        return None
     if len(original) != len(decoded):
-        return Loss(path, original, decoded)
+        return Loss("", original, decoded)
     for (key, one), (other_key, other) in zip(original.items(), decoded.items(), strict=True):
-        if _find(key, other_key, path):
-            return Loss(path, original, decoded)
-        if loss := _find(one, other, f"{path}[{brief(key)}]"):
-            return loss
+        if _find(key, other_key):
+            return Loss("", original, decoded)
+        if loss := _find(one, other):
+            return loss.under(f"[{brief(key)}]")
     return None
 
 
-def _compare_sets(
-    original: set[object] | frozenset[object], decoded: set[object] | frozenset[object], path: str
-) -> Loss | None:
+def _compare_sets(original: Set[object], decoded: Set[object]) -> Loss | None:
+    if _same_plain_data(original, decoded):
+        return None
     if len(original) != len(decoded):
-        return Loss(path, original, decoded)
+        return Loss("", original, decoded)
     decoded_items = {item: item for item in decoded}
     for item in original:
         if item not in decoded_items:
-            return Loss(path, original, decoded)
-        if loss := _find(item, decoded_items[item], f"{path}[{brief(item)}]"):
-            return loss
+            return Loss("", original, decoded)
+        if loss := _find(item, decoded_items[item]):
+            return loss.under(f"[{brief(item)}]")
     return None
 
 
-def _compare_fields(original: object, decoded: object, names: tuple[str, ...], path: str) -> Loss | None:
+def _compare_fields(names: tuple[str, ...], original: object, decoded: object) -> Loss | None:
     for name in names:
-        if loss := _find(getattr(original, name, None), getattr(decoded, name, None), f"{path}.{name}"):
-            return loss
+        one, other = getattr(original, name, None), getattr(decoded, name, None)
+        if type(one) is type(other) and type(one) in EXACT_TYPES and one == other:
+            continue
+        if loss := _find(one, other):
+            return loss.under(f".{name}")
     return None
+
+
+def _compare_models(names: tuple[str, ...], original: object, decoded: object) -> Loss | None:
+    if loss := _compare_fields(names, original, decoded):
+        return loss
+    one, other = getattr(original, "__pydantic_extra__", None), getattr(decoded, "__pydantic_extra__", None)
+    return _find(one or {}, other or {}) if one or other else None
+
+
+def _compare_decimals(original: Decimal, decoded: Decimal) -> Loss | None:
+    # Compare as text: NaN equals nothing, comparing a signalling NaN raises, and 1.0 differs from 1.00.
+    return None if str(original) == str(decoded) else Loss("", original, decoded)
+
+
+def _compare_with(same: Callable[[Any, Any], bool], original: object, decoded: object) -> Loss | None:
+    return None if same(original, decoded) else Loss("", original, decoded)
 
 
 def _same_datetime(original: datetime, decoded: datetime) -> bool:
@@ -248,6 +271,6 @@ def _same_time(original: time, decoded: time) -> bool:
 
 def _equal(original: object, decoded: object) -> bool:
     try:
-        return bool(original == decoded)
+        return _same_plain_data(original, decoded) or bool(original == decoded)
     except Exception:  # noqa: BLE001  # a value's own `==` may raise anything; then it is not known to be equal
         return False

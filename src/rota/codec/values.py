@@ -10,6 +10,7 @@ from enum import Enum
 import msgspec
 
 from rota._utils.text import safe_repr
+from rota._utils.type_cache import once_per_type
 
 
 def children(value: object) -> Iterator[tuple[str, object]]:
@@ -30,6 +31,7 @@ def children(value: object) -> Iterator[tuple[str, object]]:
                 yield f".{name}", item
 
 
+@once_per_type
 def fields_of(kind: type) -> tuple[str, ...]:
     """Return the field names of a dataclass, Struct, attrs class or Pydantic model, or an empty tuple for any other class."""
     if is_model(kind):
@@ -41,6 +43,7 @@ def fields_of(kind: type) -> tuple[str, ...]:
     return tuple(field.name for field in getattr(kind, "__attrs_attrs__", ()))
 
 
+@once_per_type
 def is_model(kind: type) -> bool:
     """Return whether the class is a Pydantic 2 model, without importing Pydantic."""
     main = sys.modules.get("pydantic.main")

@@ -28,7 +28,7 @@ from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
 from rota.execution.stacks import stack_of
 from rota.execution.steps import Steps
-from rota.execution.steps.legacy_resources import ResourceGuess
+from rota.execution.steps.legacy_resources import guess_for
 from rota.execution.success import OwnCompletion, success_within
 from rota.execution.versions import pin
 from rota.model import (
@@ -658,7 +658,7 @@ class Attempt:
     def resources(self) -> ResourceScope:
         with _attempts_lock:
             if self.resource_scope is None:
-                work = Work(self, ResourceGuess, self._before_transaction)
+                work = Work(self, guess_for, self._before_transaction)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
             return self.resource_scope
 

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Iterable
 from contextvars import ContextVar
 from enum import StrEnum
-from typing import assert_never
+from typing import Any, assert_never
 
 from msgspec import Struct
 
@@ -108,7 +108,15 @@ def log_event(events: Iterable[Event]) -> None:
     for event in events:
         # A release with a delay may need attention: the task's code is missing, or no thread could be started.
         level = logging.WARNING if event.kind is EventKind.RELEASED and event.wait else _LEVELS[event.kind]
-        log.log(level, "%s", event, extra={"rota": event})
+        if log.isEnabledFor(level):
+            log.handle(_record(level, event))
+
+
+def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord:
+    """Cheaper than `Logger.log`, which searches the stack for its caller."""
+    record = log.makeRecord(log.name, level, __file__, 0, "%s", (event,), exc_info, "log_event")
+    record.rota = event
+    return record
 
 
 def log_failed_attempt(event: Event, failure: Failure, error: BaseException | None) -> None:
@@ -122,9 +130,8 @@ def log_failed_attempt(event: Event, failure: Failure, error: BaseException | No
     requested = event.kind is EventKind.AGAIN and failure.type == "rota.signals.Retry"
     shown = bool(failure.trace) and not requested
     exc_info = (type(error), error, task_traceback(error)) if shown and error is not None else None
-    file, line, function, _ = log.findCaller()
-    extra = {"rota": event, "error_type": failure.type}
-    record = log.makeRecord(log.name, level, file, line, "%s", (event,), exc_info, function, extra)
+    record = _record(level, event, exc_info)
+    record.error_type = failure.type
     record.exc_text = failure.trace if shown else None
     with reporting():  # a handler may inspect the exception
         log.handle(record)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import threading
 from collections import Counter, defaultdict, deque
@@ -50,6 +51,8 @@ class Slots:
         self.withheld_by_queue: Mapping[str, int] = {}
         """How many jobs of each queue an earlier worker still has."""
         self.wakeup = wakeup
+        self.max_sleep = math.inf
+        """The longest that the dispatcher sleeps, in seconds. It need not be woken for a later deadline."""
         self.starts = StartRecorder()
         """Runners submit each attempt to it before they call the task function."""
         self.wake_after = 1
@@ -391,7 +394,8 @@ class Slots:
         attempt.start_clock(True, self)
         if attempt.deadline is not None:
             self.timed.add(attempt)
-            self.wakeup.notify()
+            if attempt.deadline - monotonic() < self.max_sleep:
+                self.wakeup.notify()
 
     def watch(self, attempt: Attempt) -> None:
         """Track a deadline that an attempt has got while it runs."""

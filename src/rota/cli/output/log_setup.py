@@ -8,12 +8,12 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from functools import partial
+from functools import lru_cache, partial
 from typing import TextIO
 
 import click
 
-from rota._utils.log_records import all_loggers, enable_own_loggers, loggers_above
+from rota._utils.log_records import all_loggers, enable_own_loggers
 from rota.cli.output.log_format import LineFormatter, json_formatter, text_formatter
 from rota.cli.output.log_writer import BackgroundHandler
 from rota.execution.logs import relay as log_relay
@@ -101,16 +101,19 @@ class _ChosenFormat(logging.Formatter):
 
 def _is_unprinted(own: logging.Handler, format_chosen: bool, record: logging.LogRecord) -> bool:
     """Return whether Rota's handler must write this record, because the app's configuration does not cover it."""
-    if record.name == "rota" and not log.handlers and logging.root.handlers == [own]:  # the line of every job, by default
-        return True
+    logger: logging.Logger | None = _logger_named(record.name)
     insist = format_chosen and _is_own(record)
-    if not insist and _configured(own):
+    if not insist and logging.root.handlers != [own] and _configured(own):
         return False
-    for logger in loggers_above(logging.getLogger(record.name)):
+    while logger is not None:
         for handler in logger.handlers:
             if handler is not own and (_prints(handler) or (not insist and hasattr(handler, "queue"))):
                 return False
+        logger = logger.parent if logger.propagate else None
     return True
+
+
+_logger_named = lru_cache(maxsize=1024)(logging.getLogger)  # which takes the lock of the `logging` module
 
 
 def _configured(own: logging.Handler) -> bool:

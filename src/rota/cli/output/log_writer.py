@@ -43,6 +43,12 @@ class BackgroundHandler(logging.Handler):
         self._thread = threading.Thread(target=self._write_all, name="rota-log", daemon=True)
         self._thread.start()
 
+    def handle(self, record: logging.LogRecord) -> bool:
+        """Unlike the base class, take no lock, for which every job's thread would queue."""
+        if passed := self.filter(record):
+            self.emit(passed if isinstance(passed, logging.LogRecord) else record)
+        return bool(passed)
+
     def emit(self, record: logging.LogRecord) -> None:
         if len(self._lines) >= _MAX_PENDING:
             self._dropped += 1

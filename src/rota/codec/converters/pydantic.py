@@ -14,8 +14,10 @@ import msgspec
 from msgspec import Raw
 
 from rota._utils.lazy_modules import LazyModule
+from rota._utils.type_cache import once_per_type
 from rota.codec.converters.converter import Converter, check_instance
-from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
+from rota.codec.dates import Real
+from rota.codec.roundtrip import EXACT_TYPES, check_finite, find_loss, roundtrip_error
 from rota.codec.values import brief, is_model
 from rota.errors import ArgumentsError
 
@@ -42,9 +44,10 @@ class Pydantic(Converter):
     """Stores the JSON that Pydantic writes, and restores the value by validating it."""
 
     def __init__(self, cls: type) -> None:
-        from pydantic import TypeAdapter
+        from pydantic import TypeAdapter, ValidationError
 
         self._cls = cls
+        self._invalid = ValidationError
         self._adapter: TypeAdapter[Any] = TypeAdapter(cls)
         by_name = "by_name" in inspect.signature(self._adapter.validate_json).parameters  # since Pydantic 2.11
         self._options: dict[str, Any] = {"by_name": True} if by_name else {}
@@ -56,7 +59,7 @@ class Pydantic(Converter):
 
     def encode(self, value: Any, path: str) -> Raw:
         """Like `dump`, for JSON that may never be stored."""
-        if is_model(self._cls):
+        if type(value) is not self._cls and is_model(self._cls):
             check_instance(value, getattr(self._cls, "__pydantic_generic_metadata__", {}).get("origin") or self._cls, path)
         errors = []
         # A field's alias for output may differ from its alias for input, and a custom serializer may need every field.
@@ -72,7 +75,8 @@ class Pydantic(Converter):
     def load(self, raw: Raw, path: str) -> Any:
         text = bytes(raw)
         value = self._validate(text, path)
-        if any(repr(float(number)).encode() != number for number in _FRACTION.findall(text)):
+        numbers = _FRACTION.findall(text)
+        if numbers and any(repr(float(number)).encode() != number for number in numbers):
             # Pydantic reads a JSON number through a float, even for a Decimal. It reads a string exactly.
             tree = json.loads(text, parse_float=lambda number: Raw(number.encode()))
             exact = msgspec.json.encode(_quote_decimals(tree, value))
@@ -107,11 +111,9 @@ class Pydantic(Converter):
         return raw
 
     def _validate(self, text: bytes, path: str) -> Any:
-        from pydantic import ValidationError
-
         try:
             return self._adapter.validate_json(text, **self._options)
-        except ValidationError as error:
+        except self._invalid as error:
             first = error.errors()[0]
             steps = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in first["loc"])
             raise ArgumentsError(f"{path}{steps}: {first['msg']}; pass a value of the annotated type") from None
@@ -121,6 +123,7 @@ class Pydantic(Converter):
 
 pydantic_converter: Callable[[type], Pydantic] = lru_cache(maxsize=256)(Pydantic)
 
+_SCALARS = EXACT_TYPES | {Decimal, Real.datetime}
 _FRACTION = re.compile(rb"[:,\[]\s*(-?\d+(?:\.\d+(?:[eE][-+]?\d+)?|[eE][-+]?\d+))(?=\s*[,\]}])")
 
 
@@ -135,20 +138,28 @@ def _keys(name: str, field: Any) -> Iterator[str]:
 
 def _unset_defaults(value: object) -> dict[Any, Any]:
     """Return an `exclude` tree of the fields that were left at a constant default, so that they are still unset when loaded."""
-    if is_model(type(value)):
+    tree: dict[Any, Any] = {}
+    if is_model(kind := type(value)):
         model: Any = value
         if model.__pydantic_root_model__:
             return _unset_defaults(model.root)
-        tree = {
-            name: (name not in model.model_fields_set and _is_default(field, item)) or _unset_defaults(item)
-            for name, field in type(model).model_fields.items()
-            for item in [model.__dict__.get(name)]
-        }
+        values = model.__dict__
+        for name, optional in _fields(kind):
+            if optional and name not in model.__pydantic_fields_set__ and _is_default(optional, values.get(name)):
+                tree[name] = True
+            elif type(part := values.get(name)) not in _SCALARS and (below := _unset_defaults(part)):
+                tree[name] = below
     elif isinstance(value, dict | list | tuple):
-        tree = {key: _unset_defaults(item) for key, item in (value.items() if isinstance(value, dict) else enumerate(value))}
-    else:
-        return {}
-    return {key: excluded for key, excluded in tree.items() if excluded}
+        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+            if type(part) not in _SCALARS and (below := _unset_defaults(part)):
+                tree[key] = below
+    return tree
+
+
+@once_per_type
+def _fields(cls: Any) -> tuple[tuple[str, Any], ...]:
+    """Return the name of each field of a model, with its `FieldInfo` if it has a default."""
+    return tuple((name, None if field.is_required() else field) for name, field in cls.model_fields.items())
 
 
 def _is_default(field: Any, item: object) -> bool:

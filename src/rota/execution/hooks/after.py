@@ -14,7 +14,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.attempt_error import NO_ERROR
 from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
 from rota.execution.logs.saver import save_late_warning
-from rota.execution.steps.legacy_resources import ResourceGuess
+from rota.execution.steps.legacy_resources import guess_for
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
 from rota.model.workers import claimed_from
 from rota.stores.base import Store, WorkflowStore
@@ -146,7 +146,7 @@ async def _with_resources(job: CurrentJob, hook: Coroutine[Any, Any, object]) ->
 
 
 def _scope(job: CurrentJob, *, blocking: bool) -> ResourceScope:
-    return ResourceScope(Work(cast(Owner, attempt_of(job)), ResourceGuess), blocking=blocking)
+    return ResourceScope(Work(cast(Owner, attempt_of(job)), guess_for), blocking=blocking)
 
 
 class _LostAttempt:

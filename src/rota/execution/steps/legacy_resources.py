@@ -17,7 +17,7 @@ from rota.errors import ResourceError
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt, Suspend
-from rota.stores.transactions import adapter_for
+from rota.stores.transactions import adapter_class, adapter_for
 from rota.stores.transactions.adapter import Activity
 from rota.stores.transactions.inspection import Aborted, activity_of, check_not_aborted, is_on_sqlite, session_of
 from rota.tasks.resources.scope import ResourceScope
@@ -32,8 +32,13 @@ _warned_tasks: WeakSet[object] = WeakSet()
 _advised_tasks: WeakKeyDictionary[Openable, set[str]] = WeakKeyDictionary()
 
 
+def guess_for(attempt: Owner, resource: Openable, value: object) -> ResourceGuess | None:
+    """Return `None` unless the value is a connection or a session."""
+    return None if adapter_class(value) is None else ResourceGuess(attempt, resource, value)
+
+
 class ResourceGuess:
-    """Treats the value of a per-job resource as a transaction if it is a connection. Implements `Guess`."""
+    """Treats a per-job resource whose value is a connection as a transaction. Implements `Guess`."""
 
     def __init__(self, attempt: Owner, resource: Openable, value: object) -> None:
         self._task = attempt.job.task

@@ -6,7 +6,7 @@ import logging
 
 from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
-from rota.execution.steps.legacy_resources import ResourceGuess
+from rota.execution.steps.legacy_resources import guess_for
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.streams import Streams
 from rota.execution.steps.values import NewStep
@@ -35,7 +35,7 @@ class StepTransaction:
         self.step: NewStep | None = None
         """The step, once its function has returned with the transaction open."""
         self.is_saved = False
-        work = Work(run.attempt, ResourceGuess, self._before_transaction, run.fail, run.attempt.forbids_commit)
+        work = Work(run.attempt, guess_for, self._before_transaction, run.fail, run.attempt.forbids_commit)
         self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
 
     def commit_with(self, step: NewStep) -> None:

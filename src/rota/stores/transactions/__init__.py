@@ -10,6 +10,7 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import Any, TypeVar, cast
 
+from rota._utils.type_cache import once_per_type
 from rota.codec.values import brief
 from rota.errors import ConfigError, NotSupported
 from rota.stores.base import Store
@@ -169,15 +170,24 @@ def _system_name(system: str) -> str:
 def adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapter:
     """Return the adapter for a connection of any supported driver. Raises `ConfigError` for anything else."""
     connection = _unwrapped(connection)
-    for kind in (*type(connection).__mro__, *connection.__class__.__mro__):  # a transparent proxy has its target's `__class__`
-        target = _ADAPTERS.get((kind.__module__.partition(".")[0], kind.__name__))
-        if target is not None:
+    if (adapter := adapter_class(connection)) is None:
+        raise ConfigError(f"connection={brief(connection)} is not a supported connection: Rota supports {_SUPPORTED}")
+    return adapter(connection)
+
+
+def adapter_class(value: object) -> Callable[[Any], ConnectionAdapter | AsyncConnectionAdapter] | None:
+    """Return `None` if the value is no supported connection. A transparent proxy has its target's `__class__`."""
+    return _adapter_of_type(type(value)) or _adapter_of_type(value.__class__)
+
+
+@once_per_type
+def _adapter_of_type(cls: type) -> Callable[[Any], ConnectionAdapter | AsyncConnectionAdapter] | None:
+    for kind in cls.__mro__:
+        if (target := _ADAPTERS.get((kind.__module__.partition(".")[0], kind.__name__))) is not None:
             module, _, name = target.partition(":")
-            adapted: ConnectionAdapter | AsyncConnectionAdapter = getattr(import_module(f"{__name__}.{module}"), name)(
-                connection
-            )
-            return adapted
-    raise ConfigError(f"connection={brief(connection)} is not a supported connection: Rota supports {_SUPPORTED}")
+            adapter: Callable[[Any], Any] = getattr(import_module(f"{__name__}.{module}"), name)
+            return adapter
+    return None
 
 
 def _unwrapped(connection: object) -> object:

@@ -147,12 +147,16 @@ def _manager_factory(function: Any) -> Callable[[], Any]:
     return lambda: as_context_manager(function())
 
 
+_manager_of = contextmanager(lambda generator: generator)
+_async_manager_of = asynccontextmanager(lambda generator: generator)
+
+
 def as_context_manager(made: object) -> Any:
     """Return a sync or async context manager for what a function has returned, which may be a generator."""
     if inspect.isasyncgen(made):
-        return asynccontextmanager(lambda: made)()
+        return _async_manager_of(made)
     if inspect.isgenerator(made):
-        return contextmanager(lambda: made)()
+        return _manager_of(made)
     if not isinstance(made, AbstractAsyncContextManager | AbstractContextManager):
         raise TypeError(f"it returned {type(made).__name__}, which is not a context manager: write `yield`, not `return`")
     return made

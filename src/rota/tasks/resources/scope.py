@@ -30,7 +30,7 @@ class Opened(NamedTuple):
 
     value: Any
     entered: Entered
-    guess: Guess
+    guess: Guess | None
 
 
 class ResourceScope:
@@ -102,7 +102,8 @@ class ResourceScope:
         """Note an event that only a declared transaction handles, such as "an enqueue"."""
         for scope in self._outwards():
             for each in scope.resources().values() if scope.opened else ():
-                each.guess.meets(what)
+                if each.guess is not None:
+                    each.guess.meets(what)
 
     async def close(self, error: BaseException | None, *, last: bool = True) -> BaseException | None:
         """Close the resources, which see `error` unless it is a wait or a continuation. Return an error that they raise.
@@ -115,11 +116,11 @@ class ResourceScope:
         commits = error is None or (not self.in_transaction and (is_wait(error) or is_continue(error)))
         seen, failure = None if commits else error, None
         record, self.record = self.record, None
-        while resource := next((each for each in reversed(self.opened) if last or each not in self.kept), None):
+        while self.opened and (resource := self._next_to_close(last)):
             opened = self.opened.pop(resource)
             try:
                 if isinstance(opened, Opened):
-                    if seen is None:
+                    if seen is None and opened.guess is not None:
                         seen = failure = await opened.guess.why_commit_is_void(blocking=self.blocking)
                     await opened.entered.exit(seen, f"the resource {resource.name}")
                 else:
@@ -128,6 +129,12 @@ class ResourceScope:
             except BaseException as raised:  # noqa: BLE001  # returned
                 seen = failure = raised
         return failure
+
+    def _next_to_close(self, last: bool) -> Openable | None:
+        for resource in reversed(self.opened):
+            if last or resource not in self.kept:
+                return resource
+        return None
 
     async def _get(self, resource: Openable, *, may_await: bool) -> Any:
         is_transaction = resource.is_transaction

@@ -76,7 +76,7 @@ def _raise(error: Exception) -> NoReturn:
 @dataclass(slots=True)
 class Work:
     attempt: Owner
-    guess: Callable[[Owner, Openable, object], Guess]
+    guess: Callable[[Owner, Openable, object], Guess | None]
     before_transaction: Callable[[], None] = lambda: None
     """Raises if no transaction may open now."""
     fail: Callable[[Exception], NoReturn] = _raise

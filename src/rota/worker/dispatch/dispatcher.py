@@ -84,7 +84,7 @@ class Dispatcher:
         self._wakeup = wakeup
         self._registration = registration
         self._poller = poller
-        self._poll = min(poll, liveness.every)
+        self._poll = slots.max_sleep = min(poll, liveness.every)
         self._liveness = liveness
         self._shut_out = shut_out
         self.timeouts = Timeouts(slots)
