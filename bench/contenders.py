@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -40,12 +40,10 @@ class Contender:
     """The only measures that it takes part in, if not all."""
     variables: Mapping[str, str] = field(default_factory=dict)
     """Environment variables for its adapter and its workers."""
-    newer_python: bool = False
-    """Whether it runs on Python 3.13, or on this Python if that is newer."""
 
     @property
     def environment(self) -> str:
-        return self.package + ("-with-django" if self.django else "-on-newer-python" if self.newer_python else "")
+        return self.package + ("-with-django" if self.django else "")
 
 
 ROTA_UNFINISHED = {
@@ -68,7 +66,7 @@ def rota(store: str) -> Contender:
         unfinished=ROTA_UNFINISHED[store],
         settings="8 slots, sync tasks, --log-level warning (no log line per job)",
         package="rota",
-        needs=("--editable", f"{ROOT}[postgres,redis,http]"),
+        needs=("--editable", f"{ROOT}[postgres,redis,http]", "pydantic"),
     )
 
 
@@ -115,6 +113,7 @@ DJANGO_BACKENDS = (
 HUEY_UNFINISHED = "select exists (select 1 from {table})"
 HUEY_NEEDS = ("huey", "psycopg[binary]", "redis[hiredis]")
 """One environment for all of its stores."""
+CELERY_NEEDS = ("celery[redis]", "kombu[pgmq]", "psycopg[binary]", "gevent", "redis[hiredis]", "pydantic")
 TASKIQ_UNFINISHED = """
     local group = redis.call('xinfo', 'groups', 'taskiq')[1]
     for at = 1, #group, 2 do
@@ -132,7 +131,7 @@ def celery_worker(pool: str, concurrency: int, prefetch: int = 100) -> tuple[str
     return ("{bin}/celery", "--app", "peer_celery", "worker", *options.split(), *quiet)
 
 
-_ON_THIS_PYTHON = (
+CONTENDERS = (
     rota("postgres"),
     Contender(
         name="pgqueuer",
@@ -174,15 +173,30 @@ _ON_THIS_PYTHON = (
         rounds=1,
     ),
     Contender(
-        name="awa",
+        name="celery",
         store="postgres",
-        adapter="peer_awa",
-        worker=("{bin}/python", "-c", "import asyncio, peer_awa; asyncio.run(peer_awa.work())"),
+        adapter="peer_celery",
+        worker=celery_worker("solo", 1),
+        unfinished="select exists (select from pgmq.q_celery)",
+        settings="as on Redis, with the PGMQ transport installed from SQL, use_notify without throttling, no remote control",
+        package="celery",
+        needs=CELERY_NEEDS,
+        asynchronous=False,
+        bulk=False,
+        slow=True,
+        rounds=2,
+    ),
+    Contender(
+        name="pgqrs",
+        store="postgres",
+        adapter="peer_pgqrs",
+        worker=("{bin}/python", "-c", "import peer_pgqrs; peer_pgqrs.work()"),
         unfinished="",
-        settings="64 slots, async tasks",
-        package="awa-pg",
-        needs=("awa-pg",),
-        measures=("steady", "snapshot"),
+        settings="one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message",
+        package="pgqrs",
+        needs=("pgqrs",),
+        asynchronous=False,
+        measures=("throughput",),
     ),
     Contender(
         name="dbos",
@@ -211,19 +225,6 @@ _ON_THIS_PYTHON = (
         slow=True,
         rounds=2,
     ),
-    Contender(
-        name="tinyjobs",
-        store="sqlite",
-        adapter="peer_tinyjobs",
-        worker=("{bin}/tinyjobs", "worker", "--app", "peer_tinyjobs:app", "--concurrency", "50", "--log-level", "WARNING"),
-        unfinished="select exists (select 1 from jobs where status in ('queued', 'running'))",
-        settings="--concurrency 50, async tasks, synchronous=normal (its own choice)",
-        package="tinyjobs",
-        needs=("tinyjobs",),
-        bulk=False,
-        slow=True,
-        rounds=2,
-    ),
     rota("redis"),
     Contender(
         name="celery",
@@ -236,7 +237,7 @@ _ON_THIS_PYTHON = (
             "no events, gossip, mingle or heartbeat, --loglevel WARNING, hiredis"
         ),
         package="celery",
-        needs=("celery[redis]", "gevent", "redis[hiredis]"),
+        needs=CELERY_NEEDS,
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -250,7 +251,7 @@ _ON_THIS_PYTHON = (
         unfinished="return redis.call('exists', 'dramatiq:default.msgs')",
         settings="one process, one thread, dramatiq_queue_prefetch=200, default middleware, hiredis",
         package="dramatiq",
-        needs=("dramatiq[redis]", "redis[hiredis]"),
+        needs=("dramatiq[redis]", "redis[hiredis]", "pydantic"),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -270,6 +271,31 @@ _ON_THIS_PYTHON = (
         rounds=2,
     ),
     Contender(
+        name="docket",
+        store="redis",
+        adapter="peer_docket",
+        worker=("{bin}/python", "-c", "import peer_docket; peer_docket.work()"),
+        unfinished="return redis.call('xlen', 'docket:stream')",
+        settings="100 slots, async tasks, execution_ttl=0 (keeps no finished job), hiredis",
+        package="pydocket",
+        needs=("pydocket", "redis[hiredis]"),
+        bulk=False,
+        slow=True,
+        rounds=2,
+    ),
+    Contender(
+        name="mayu",
+        store="redis",
+        adapter="peer_mayu",
+        worker=("{bin}/mayu", "worker", "peer_mayu:app", "--processes=1", "--prefetch-multiplier=200", "--log-level=WARNING"),
+        unfinished="",
+        settings="one process, --prefetch-multiplier 200, no results; keeps no finished job",
+        package="mayu",
+        needs=("mayu",),
+        asynchronous=False,
+        measures=("throughput",),
+    ),
+    Contender(
         name="huey",
         store="redis",
         adapter="peer_huey",
@@ -284,50 +310,3 @@ _ON_THIS_PYTHON = (
         rounds=2,
     ),
 )
-
-
-def _fast(name: str, store: str, command: str, settings: str, *needs: str, slow: bool = False) -> Contender:
-    worker = tuple(f"{{bin}}/{command}".split())
-    return Contender(name, store, f"peer_{name}", worker, "", settings, name, needs or (name,), slow=slow)
-
-
-def _rota_async(store: str) -> Contender:
-    plain, settings = rota(store), "100 slots, async tasks, --log-level warning"
-    return replace(
-        plain,
-        name="rota async",
-        worker=(*plain.worker, "--concurrency", "100"),
-        settings=settings,
-        variables={"BENCH_LIMIT": "1"},
-    )
-
-
-_FLEXIQ = "8 threads, scheduler_batch_size=100, a poll every millisecond; keeps every job"
-_FASTEST = (
-    *(each for each in _ON_THIS_PYTHON if each.name in ("rota", "pgqueuer", "huey", "celery") and not each.django),
-    *map(_rota_async, ("postgres", "sqlite", "redis")),
-    _fast(
-        *("mayu", "redis", "mayu worker peer_mayu:app --processes 1 --prefetch-multiplier 200 --log-level WARNING"),
-        "one process, --prefetch-multiplier 200, no results; keeps no finished job",
-    ),
-    _fast(
-        *("blitzq", "redis", "blitzq worker peer_blitzq:app --concurrency 500"),
-        "reliable mode, --concurrency 500, async tasks, no results; keeps no finished job",
-    ),
-    _fast(
-        "flexiq",
-        "sqlite",
-        "flexiq worker --app peer_flexiq:queue",
-        f"{_FLEXIQ}; synchronous=normal (its own choice)",
-        "flexiq[postgres]",
-        slow=True,
-    ),
-    _fast("flexiq", "postgres", "flexiq worker --app peer_flexiq:queue", _FLEXIQ, "flexiq[postgres]", slow=True),
-    replace(
-        _fast(
-            "pgqrs", "postgres", "", "one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message"
-        ),
-        worker=("{bin}/python", "-c", "import peer_pgqrs; peer_pgqrs.work()"),
-    ),
-)
-CONTENDERS = (*_ON_THIS_PYTHON, *(replace(each, newer_python=True, measures=("fastest",)) for each in _FASTEST))

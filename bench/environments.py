@@ -21,19 +21,18 @@ class Unavailable(Exception):
 def programs(contender: Contender) -> Path:
     """The folder of the contender's programs, its `python` among them. Made if missing. Raises `Unavailable`."""
     _compile()
-    return _make(contender.environment, contender.needs, contender.django or contender.newer_python)
+    return _make(contender.environment, contender.needs)
 
 
 @cache
-def _make(name: str, needs: tuple[str, ...], newer: bool) -> Path:
+def _make(name: str, needs: tuple[str, ...]) -> Path:
     folder = WORK / name
     made = folder / "needs.txt"
     wanted = "\n".join(needs)
     # Rota's own environments also follow its dependencies.
     changed = (ROOT / "pyproject.toml").stat().st_mtime if "--editable" in needs else 0
     if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < changed:
-        python = _newer_python() if newer else sys.executable
-        subprocess.run([python, "-m", "venv", "--clear", str(folder)], check=True)
+        subprocess.run([interpreter(), "-m", "venv", "--clear", str(folder)], check=True)
         pip = subprocess.run([str(folder / "bin" / "pip"), "install", "--quiet", *needs], capture_output=True, text=True)
         if pip.returncode:
             raise Unavailable(f"{name} could not be installed: {pip.stderr.strip().splitlines()[-1]}")
@@ -41,8 +40,9 @@ def _make(name: str, needs: tuple[str, ...], newer: bool) -> Path:
     return folder / "bin"
 
 
-def _newer_python() -> str:
-    """Return an interpreter for Django 6 and the fastest peers. The tests use the same one."""
+@cache
+def interpreter() -> str:
+    """Return the Python of all contenders: 3.13 or newer, which Django 6 and mayu need. The tests use the same one."""
     locate = [sys.executable, "-m", "support.django_environments", "base"]
     found = subprocess.run(locate, cwd=ROOT / "tests", capture_output=True, text=True)
     if found.returncode:

@@ -9,9 +9,10 @@ from bench import report
 from bench.contenders import CONTENDERS, ROOT
 from bench.figures import Results
 from bench.report import NOT_MEASURED, TITLES, table
-from bench.sections import HEADLINE, SECTIONS, Section
+from bench.sections import HEADLINE, ORDINARY, SECTIONS, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
+ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line, on a worker with default settings."
 CELERY_APP = "Those are Rota's own tasks. An unchanged Celery application"
 
 INTRODUCTION = """\
@@ -23,8 +24,8 @@ The figure in parentheses is Rota's divided by that library's. Ratios depend les
 still vary threefold between machines.
 
 ```console
-$ make bench                     # throughput, Celery's pools and limits: about ten minutes
-$ python -m bench --published    # this page and the capacity page: about two hours
+$ make bench                     # the ordinary job, throughput and limits: about ten minutes
+$ python -m bench --published    # this page and the capacity page: about an hour
 ```
 
 The command in a section measures and updates that section alone. A shared machine's speed drifts during a long run,
@@ -72,22 +73,19 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
     old = {line[0]: dict(zip(lines[0], line, strict=True)) for line in lines[2:]}
     rows = []
     for store in sorted(TITLES):
-        names = {f"**Rota on {TITLES[store]}**": "rota", "Celery on Redis": "celery", f"Best other on {TITLES[store]}": None}
-        for label, name in names.items():
-            if name == "celery" and store != "redis":
-                continue
-            row = [label]
+        names = {"**Rota on {}**": "rota", "Celery on {}": "celery", "Dramatiq on {}": "dramatiq", "Best other on {}": None}
+        for pattern, name in names.items():
+            row = [label := pattern.format(TITLES[store])]
             for heading, figure in HEADLINE.items():
                 if figure not in section.compared:
                     row.append(old.get(label, {}).get(heading, NOT_MEASURED))
                 elif name:
                     row.append(report.cell(results, store, figure, name))
-                else:
-                    row.append(report.best_peer_cell(results, store, figure))
+                else:  # few libraries run the ordinary job
+                    row.append(NOT_MEASURED if figure is ORDINARY else report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    setting = f"One worker process and empty tasks, on {facts['machine']}; the rates on Python 3.13."
-    return f"{measured}\n\n{setting} Rota's app also declares a limit."
+    return f"{measured}\n\nOne worker, on {facts['machine']}. {ORDINARY_JOB}"
 
 
 def _celery_rates(section: Section, results: Results) -> str:
@@ -96,7 +94,7 @@ def _celery_rates(section: Section, results: Results) -> str:
         [report.cell(results, "redis", each, name) for name in ("rota", "celery")] for each in section.compared[:2]
     )
     return (
-        f" with two child processes runs {default[0]} tasks per second on Rota and {default[1]} on Celery, "
+        f" with two child processes on Redis runs {default[0]} tasks per second on Rota and {default[1]} on Celery, "
         f"or {late[0]} and {late[1]} with `acks_late`."
     )
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import os
 import platform
+import subprocess
 from datetime import UTC, datetime
 
+from bench.environments import interpreter
 from bench.figures import Results
 from bench.sections import Figure, Section
 from bench.targets import Target, judge
@@ -129,7 +131,8 @@ def raw(results: Results, facts: dict[str, str], troubles: list[str]) -> str:
 
 def machine_facts() -> dict[str, str]:
     gigabytes = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
+    python = subprocess.check_output([interpreter(), "--version"], text=True).strip()
     return {
         "when": datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
-        "machine": f"{os.cpu_count()} cores, {gigabytes:.0f} GiB, Python {platform.python_version()}, {platform.system()}",
+        "machine": f"{os.cpu_count()} cores, {gigabytes:.0f} GiB, {python}, {platform.system()}",
     }

@@ -48,11 +48,16 @@ RATIO = "{:.2f}"
 MICROSECONDS = "{:,.0f} µs"
 BYTES = "{:,.0f} bytes"
 
+ORDINARY = Figure("Jobs per second", "ordinary")
 THROUGHPUT = Figure("Jobs per second", "throughput")
-ENQUEUE = Figure("One at a time", "enqueue")
+ENQUEUE = Figure("Enqueues per second", "enqueue")
 LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
-FASTEST = Figure("Jobs per second", "fastest backlog"), Figure("Single enqueues per second", "fastest enqueue")
-HEADLINE = {"Jobs per second": FASTEST[0], "Enqueues per second": FASTEST[1], "Median latency": LATENCY}
+HEADLINE = {
+    "Ordinary jobs per second": ORDINARY,
+    "Empty jobs per second": THROUGHPUT,
+    "Enqueues per second": ENQUEUE,
+    "Median latency": LATENCY,
+}
 """The columns of the README's table."""
 
 FLEET_EVENTS = {
@@ -87,29 +92,32 @@ LARGE_READS = {
 
 SECTIONS = (
     Section(
-        "Beside the fastest libraries",
-        "One worker process drains a backlog, timed from the first job's start to the last one's: 50,000 jobs, or 3,000 for\n"
-        "slower libraries. One process enqueues jobs one at a time. All run on Python 3.13, which mayu needs. Rota, flexiq\n"
-        "and pgqrs keep a record of every finished job, PgQueuer a log entry, and the others nothing. Huey also removes a job\n"
-        "before it runs, so a crash loses that job. On SQLite, flexiq does not sync an enqueue to disk, and the others do.\n"
-        "Rota's application also has a task with a concurrency limit.",
-        "fastest",
-        compared=FASTEST,
+        "An ordinary job",
+        "A job with a Pydantic model of ten lines as its argument, which logs one line. On Rota it also has a timeout, opens\n"
+        "a per-job resource and keeps its result. Each worker runs with its default settings and logs at INFO: Rota and\n"
+        "Dramatiq with one process of eight threads, and Celery with two child processes. It is timed within a backlog.",
+        "ordinary",
+        compared=(
+            ORDINARY,
+            Figure("Worker's CPU time per job", "ordinary worker", MICROSECONDS),
+            Figure("CPU time per enqueue", "ordinary enqueue", MICROSECONDS),
+        ),
     ),
     Section(
         "Throughput",
-        "Jobs completed per second by one worker process, from the first job's start to the last recorded completion.\n"
-        "The jobs are enqueued before the worker starts: 50,000 for Rota and pgqueuer, and 3,000 to 5,000 for slower ones.\n"
-        "There are three rounds, and fewer for slow libraries. Here and in the next two sections, Rota's application also\n"
-        "has a task with a concurrency limit.",
+        "One worker process drains a backlog of empty jobs, timed from the first job's start to the last one's: 20,000 to\n"
+        "50,000 jobs, or 3,000 for slower libraries. Then one process enqueues jobs one at a time, with no worker running.\n"
+        "Rota, Procrastinate and pgqrs keep a record of every finished job, PgQueuer a log entry, and the others nothing.\n"
+        "Huey also removes a job before it runs, so a crash loses that job. mayu and pgqrs have a Rust core.\n"
+        "Here and under Latency, Rota's application also has a task with a concurrency limit.",
         "throughput",
-        compared=(THROUGHPUT,),
+        compared=(THROUGHPUT, ENQUEUE),
     ),
     Section(
-        "Enqueue rate",
+        "Concurrent enqueues",
         "Jobs enqueued per second by one process, with no worker running.",
-        "enqueue",
-        compared=(ENQUEUE, Figure("32 concurrent coroutines", "enqueue async")),
+        "enqueue-async",
+        compared=(Figure("One at a time", "enqueue"), Figure("32 concurrent coroutines", "enqueue async")),
     ),
     Section(
         "The floor of an enqueue",
@@ -417,7 +425,7 @@ SECTIONS = (
     ),
     Section(
         "Larger backlogs and two workers",
-        "Jobs completed per second, timed as for throughput. Only the fastest libraries get 20,000 jobs.",
+        "Jobs completed per second, up to the last recorded completion. Only the fastest libraries get 20,000 jobs.",
         "backlog",
         compared=(
             Figure("5,000 jobs, 2 workers", "throughput 5000 x2"),
@@ -445,7 +453,7 @@ SECTIONS = (
     ),
     Section(
         "Django tasks",
-        "Tasks of `django.tasks` completed per second by one worker process, timed as for throughput.\n"
+        "Empty tasks of `django.tasks` per second on one worker process, from the first start to the last recorded result.\n"
         "Every backend runs in the same project, with persistent connections and analyzed tables, and stores each result.",
         "django",
         compared=(Figure("3,000 tasks, 1 worker", "django throughput"),),
@@ -459,11 +467,16 @@ SECTIONS = (
         rota_only=(Figure("8 processes", "clients"), Figure("8 processes, NOTIFY removed", "clients silent")),
     ),
     Section(
-        "Startup time",
+        "Startup time and memory",
         "Cold start is the time from starting the worker command to running a job that is already queued.\n"
+        "Memory is the proportional set size of the worker's processes at that moment.\n"
         "Import time is what importing the package adds to the interpreter's startup.",
         "cold,import",
-        compared=(Figure("Cold start", "cold", "{:.2f} s"), Figure("Import time", "import", "{:.3f} s")),
+        compared=(
+            Figure("Cold start", "cold", "{:.2f} s"),
+            Figure("Memory", "cold memory", "{:.0f} MB"),
+            Figure("Import time", "import", "{:.3f} s"),
+        ),
     ),
     Section(
         "Idle worker",

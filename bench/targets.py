@@ -88,7 +88,7 @@ POSTGRES = (
 SQLITE = (
     ratio(
         "sqlite",
-        "Enqueue rate, one at a time, vs. huey (tinyjobs does not sync each commit)",
+        "Enqueue rate, one at a time, vs. huey",
         "enqueue",
         1.0,
         "enqueue",
@@ -100,6 +100,16 @@ SQLITE = (
 
 
 REDIS = (
+    Target(
+        "redis",
+        "Worker's CPU time for the ordinary job vs. Dramatiq",
+        "ordinary worker",
+        None,
+        0.25,
+        "ordinary worker",
+        "dramatiq",
+    ),
+    Target("redis", "CPU time of its enqueue vs. Dramatiq", "ordinary enqueue", None, 1.0, "ordinary enqueue", "dramatiq"),
     bounded("redis", "CPU time of 24 idle workers vs. one", "herd", 4),
     against_best("redis", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     against_best("redis", "Enqueue rate, 32 coroutines, vs. the best other library", "enqueue async", 1.0),

@@ -1,4 +1,4 @@
-"""Celery on Redis: no results, and late acknowledgement, so that a job survives its worker as it does in Rota."""
+"""Celery on Redis or PGMQ: no results, and late acknowledgement, so that a job survives its worker as it does in Rota."""
 
 from __future__ import annotations
 
@@ -13,6 +13,15 @@ if on_rota := "BENCH_ON_ROTA" in os.environ:
 
 app = Celery("bench", broker=f"rota+{script.url()}" if on_rota else script.url())
 app.conf.update(task_ignore_result=True, task_acks_late=os.environ.get("BENCH_ACK", "late") == "late")
+if on_pgmq := not on_rota and script.url().startswith("postgres"):
+    app.conf.update(broker_url="pgmq://localhost/", worker_enable_remote_control=False)
+    app.conf.broker_transport_options = {
+        "conn_string": script.url(),
+        "init_extension": False,
+        "use_notify": True,
+        "notify_throttle_interval_ms": 0,
+        "wait_time_seconds": 0,
+    }
 
 
 @app.task
@@ -31,7 +40,10 @@ def stamped(sent: int) -> None:
 
 
 def setup() -> None:
-    """Celery needs no tables."""
+    if on_pgmq:
+        from pgmq.install import install_pgmq_from_sql
+
+        install_pgmq_from_sql(dsn=script.url())
 
 
 def enqueue(n: int) -> None:

@@ -13,7 +13,6 @@ from bench.measures import (
     enqueue,
     enqueue_floor,
     fair,
-    fastest,
     fleet,
     floor,
     footprint,
@@ -26,6 +25,7 @@ from bench.measures import (
     latency,
     limits,
     million,
+    ordinary,
     pools,
     prune,
     queues,
@@ -44,7 +44,7 @@ from bench.measures import (
 from bench.session import Measure
 
 MEASURES: tuple[Measure, ...] = (
-    fastest.MEASURE,
+    ordinary.MEASURE,
     *throughput.MEASURES,
     *enqueue.MEASURES,
     enqueue_floor.MEASURE,
@@ -84,11 +84,12 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
-DEFAULT = ("throughput", "celery", "rate", "concurrency", "queues", "fair", "herd", "heavy", "prune")
+DEFAULT = ("ordinary", "throughput", "rate", "concurrency")
 """What `make bench` measures, in about ten minutes."""
 FOR_DEVELOPERS = (
     *("queues", "herd", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
-    *("scaling", "floor", "limits", "claims", "reads"),
+    *("scaling", "floor", "limits", "claims", "reads", "enqueue-async", "enqueue-floor", "http", "steady", "typical"),
+    *("snapshot", "wait", "fair", "batches", "fleet", "schedules", "signals", "million", "idle", "shards"),
 )
 """The measures whose figures are only printed."""
 PUBLISHED = tuple(name for name in NAMES if name not in FOR_DEVELOPERS)

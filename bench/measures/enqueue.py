@@ -9,8 +9,8 @@ from bench.session import Measure, Session, is_rota, rate
 CALLERS = 32
 
 
-def singly(session: Session, contender: Contender) -> None:
-    """Both ways back to back, since one is held against the other."""
+def both_ways(session: Session, contender: Contender) -> None:
+    """Back to back, since one is held against the other."""
     one_by_one(session, contender)
     if contender.asynchronous:
         many_callers(session, contender)
@@ -37,6 +37,7 @@ def bulk(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("enqueue", singly, rounds=2),
+    Measure("throughput", one_by_one),
+    Measure("enqueue-async", both_ways, rounds=2),
     Measure("bulk", bulk, lambda contender: contender.bulk),
 )

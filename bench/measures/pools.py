@@ -1,4 +1,4 @@
-"""Rota and Celery on Redis, pool against pool: threads and coroutines for I/O, and child processes."""
+"""Rota and Celery, pool against pool on Redis, and one Celery application on both."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def application(session: Session, contender: Contender) -> None:
             adapter="peer_celery",
             worker=("{bin}/python", *command.split()),
             package="rota-with-celery",
-            needs=("--editable", f"{ROOT}[celery,redis]"),
+            needs=("--editable", f"{ROOT}[celery,redis,postgres]"),
             variables={"BENCH_ON_ROTA": "1"},
         )
         setups, jobs = [replace(on_rota, variables={**on_rota.variables, "BENCH_ACK": ack}) for ack in ("late", "early")], 6_000
@@ -88,5 +88,5 @@ def _takes_part(contender: Contender) -> bool:
 
 MEASURES = (
     *(Measure("celery", partial(act, pool), _takes_part, rounds=1) for pool in POOLS),
-    Measure("celery-app", application, _takes_part, rounds=3),
+    Measure("celery-app", application, lambda each: each.store != "sqlite" and each.name in ("rota", "celery")),
 )

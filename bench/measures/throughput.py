@@ -1,6 +1,8 @@
-"""How many jobs of an empty body are drained a second, from the first start to the last recorded finish."""
+"""How many jobs of an empty body are drained a second."""
 
 from __future__ import annotations
+
+import time
 
 from bench.cases import with_limit
 from bench.contenders import Contender
@@ -11,7 +13,7 @@ FEW, MANY = 5_000, 20_000
 LASTING = 50_000
 """A backlog that lasts a fast library some seconds. A shorter one measures mostly its start."""
 FEWER = 3_000
-"""What slow peers on Redis get instead of a few: to add jobs takes them about as long as to run them."""
+"""What slow peers get instead of a few: to add jobs takes them about as long as to run them."""
 
 
 def drain(run: Run, jobs: int, workers: int = 1, fill: str = "bulk") -> float:
@@ -47,9 +49,15 @@ def _measure(name: str, jobs: int, workers: int, only_fast: bool = False) -> Mea
 
 
 def _throughput(session: Session, contender: Contender) -> None:
-    slow = FEWER if contender.store == "redis" else FEW
+    """Timed to the last job's start, because not every library records a completion."""
+    jobs = FEWER if contender.slow else session.size(LASTING if contender.store == "redis" or is_rota(contender) else MANY, FEW)
     with session.run(with_limit(contender)) as run:
-        session.note(contender, "throughput", drain(run, slow if contender.slow else session.size(LASTING, FEW)))
+        run.answers("bulk", jobs)
+        run.place.run(*contender.once_queued)
+        with run.workers() as workers:
+            start = run.first_start(workers)
+            started = run.wait_for_jobs(jobs, workers, pause=0.005)
+            session.note(contender, "throughput", started / (time.monotonic_ns() - start) * 1e9)
 
 
 def _coroutines(session: Session, contender: Contender) -> None:

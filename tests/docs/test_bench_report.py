@@ -14,13 +14,10 @@ from bench.sections import SECTIONS
 THROUGHPUT = {
     ("sqlite", "throughput", "rota"): [9_000, 8_000, 7_000],
     ("sqlite", "throughput", "huey"): [5_000, 5_000, 5_000],
-    ("sqlite", "throughput", "tinyjobs"): [500],
+    ("sqlite", "throughput", "slowq"): [500],
     ("sqlite", "a new figure", "rota"): [42],
 }
-FASTEST = {
-    ("sqlite", "fastest backlog", name): [rate] for name, rate in (("rota", 8_000), ("rota async", 6_000), ("huey", 5_000))
-}
-LATENCY = {("sqlite", "latency call", name): [ms] for name, ms in (("rota", 2.0), ("huey", 50.0), ("tinyjobs", 20.0))}
+LATENCY = {("sqlite", "latency call", name): [ms] for name, ms in (("rota", 2.0), ("huey", 50.0), ("slowq", 20.0))}
 
 
 @pytest.fixture
@@ -45,7 +42,7 @@ def test_a_section_shows_its_figures_ratios_and_failures(root: Path) -> None:
     assert "missed" not in page
     assert "| a new figure | 42 |" in page
     assert "- Not measured: celery on redis, throughput: its worker exited\n\n" in page
-    assert "## Enqueue rate" not in page
+    assert "## Latency" not in page
 
 
 def test_a_target_is_a_ratio_to_the_best_other_library() -> None:
@@ -60,12 +57,12 @@ def test_a_rate_misses_its_target_on_either_side() -> None:
 
 def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> None:
     save(root, "latency", LATENCY, "2030-01-01")
-    save(root, "fastest", {key: [1] for key in FASTEST}, "2030-01-02")
-    page = save(root, "fastest", FASTEST, "2030-01-03")
-    assert page.index("2030-01-03 on 2 cores") < page.index("## Beside the") < page.index("8,000") < page.index("## Latency")
+    save(root, "throughput", {key: [1] for key in THROUGHPUT}, "2030-01-02")
+    page = save(root, "throughput", THROUGHPUT, "2030-01-03")
+    assert page.index("2030-01-03 on 2 cores") < page.index("## Throughput") < page.index("8,000") < page.index("## Latency")
     assert page.count("2 cores") == 1
     readme = (root / "README.md").read_text("utf-8")
-    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |\n| Best other on SQLite | 5,000 (huey) | 20.00 ms (tinyjobs) |" in readme
+    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |\n| Best other on SQLite | 5,000 (huey) | 20.00 ms (slowq) |" in readme
     assert readme.startswith("before\n")
     assert readme.endswith("\nafter\n")
 
@@ -80,7 +77,7 @@ def test_the_readme_keeps_the_rate_of_a_celery_application_beside_the_table(root
     save(root, "latency", LATENCY)
     for factor in (1_000, 100):
         save(root, "celery-app", {("redis", *key): [factor * rate] for key, rate in rates.items()})
-    save(root, "fastest", FASTEST)
+    save(root, "throughput", THROUGHPUT)
     readme = (root / "README.md").read_text("utf-8")
     assert "| **Rota on SQLite** | 8,000 | 2.00 ms |" in readme
     assert "runs 100 tasks per second on Rota and 200 on Celery, or 300 and 400 with `acks_late`.\n<!--" in readme

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar, copy_context
 from typing import Any
 
+from django.conf import settings
 from django.db import connections
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
@@ -22,12 +23,16 @@ _watcher: ContextVar[SessionWatcher | None] = ContextVar("rota_session_watcher",
 @contextmanager
 def default_locale() -> Iterator[None]:
     """Use the language and time zone of the settings, as a worker does, whatever the caller has activated."""
-    language = translation.get_language()
-    translation.deactivate()
+    language, zone = translation.get_language(), timezone.get_current_timezone()
+    has_zone = zone is not timezone.get_default_timezone()
+    if language != settings.LANGUAGE_CODE:  # each of these calls costs a twentieth of an empty task
+        translation.deactivate()
+    if has_zone:
+        timezone.deactivate()
     try:
-        with timezone.override(None):
-            yield
+        yield
     finally:
+        timezone.activate(zone) if has_zone else timezone.deactivate()
         if language is None:
             translation.deactivate_all()
         elif language != translation.get_language():

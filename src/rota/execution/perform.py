@@ -150,7 +150,7 @@ async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) 
 
 async def _closed(attempt: Attempt, value: object) -> BaseException | None:
     """Close the resources of a task that returned, and return an error that this raises."""
-    if attempt.resources().opened:
+    if attempt.resource_scope is not None and attempt.resource_scope.opened:
         _check_returned(attempt, value)
     # With hooks, the task's own transaction has already ended. One that is open now is a hook's, and records nothing.
     return await (close_resources(attempt, None) if attempt.wrapped else close_after_return(attempt, value))

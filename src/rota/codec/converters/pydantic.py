@@ -75,8 +75,7 @@ class Pydantic(Converter):
     def load(self, raw: Raw, path: str) -> Any:
         text = bytes(raw)
         value = self._validate(text, path)
-        numbers = _FRACTION.findall(text)
-        if numbers and any(repr(float(number)).encode() != number for number in numbers):
+        if _FRACTION_END.search(text) and any(repr(float(number)).encode() != number for number in _FRACTION.findall(text)):
             # Pydantic reads a JSON number through a float, even for a Decimal. It reads a string exactly.
             tree = json.loads(text, parse_float=lambda number: Raw(number.encode()))
             exact = msgspec.json.encode(_quote_decimals(tree, value))
@@ -124,6 +123,8 @@ class Pydantic(Converter):
 pydantic_converter: Callable[[type], Pydantic] = lru_cache(maxsize=256)(Pydantic)
 
 _SCALARS = EXACT_TYPES | {Decimal, Real.datetime}
+_FRACTION_END = re.compile(rb"[.eE][-+\d]\d*\s*[,\]}]")
+"""Rules most payloads out in a third of the time that `_FRACTION` takes."""
 _FRACTION = re.compile(rb"[:,\[]\s*(-?\d+(?:\.\d+(?:[eE][-+]?\d+)?|[eE][-+]?\d+))(?=\s*[,\]}])")
 
 

@@ -85,6 +85,8 @@ class TransactionalCompletions:
                 self._write_alone(worker, attempt, outcome)
 
     def _write_alone(self, worker: str, attempt: Attempt, outcome: Outcome) -> None:
+        """The outcome is to blame, and is replaced, only if the store rejects it just after it has taken another write."""
+        self._store.beat(worker, [], self._app.now())
         try:
             self._write(worker, [(attempt, outcome)])
         except StoreUnavailable:

@@ -1,0 +1,32 @@
+"""The argument and the work of the ordinary job, for every library."""
+
+from __future__ import annotations
+
+import logging
+from datetime import UTC, datetime
+from decimal import Decimal
+
+import tally
+from pydantic import BaseModel
+
+log = logging.getLogger("shop")
+log.setLevel(logging.INFO)
+
+
+class Line(BaseModel):
+    sku: str
+    price: Decimal
+
+
+class Order(BaseModel):
+    id: int
+    at: datetime
+    lines: list[Line]
+
+
+ORDER = Order(id=1, at=datetime.now(UTC), lines=[Line(sku=f"s{n}", price=Decimal("9.90")) for n in range(10)])
+
+
+def ship(order: Order) -> None:
+    log.info("order %s", order.id)
+    tally.body()

@@ -1,0 +1,16 @@
+"""The ordinary job on Celery: the Pydantic argument and the log line, without a result."""
+
+from __future__ import annotations
+
+import script
+from order import ORDER, Order, ship
+from peer_celery import app, setup  # noqa: F401
+
+
+@app.task
+def process(order: dict[str, object]) -> None:
+    ship(Order.model_validate(order))
+
+
+def enqueue(n: int) -> None:
+    script.one_by_one(lambda: process.delay(ORDER.model_dump(mode="json")), n)
