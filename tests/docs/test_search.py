@@ -17,7 +17,7 @@ FIRST_RESULT = {
     "rate limit": "tasks/limits",
     "periodic task": "tasks/periodic-jobs",
     "cron": "tasks/periodic-jobs",
-    "dead letter": "tasks/errors",
+    "dead letter": "tasks/retries",
     "idempotent": "tasks/tasks",
     "unique job": "tasks/unique-jobs",
     "prefetch": "workers/workers",

@@ -48,8 +48,17 @@ def test_no_table_is_shown_as_text(site: Path) -> None:
 def test_no_page_loads_assets_from_another_host(site: Path) -> None:
     pages = "".join(page.read_text("utf-8") for page in site.rglob("*.html"))
     assets = set(re.findall(r'<(?:script|link|img)\b[^>]*\b(?:src|href)="([^"]+)"', pages))
-    assert "assets/mermaid.min.js" in {asset.lstrip("./") for asset in assets}
     assert [asset for asset in assets if "//" in asset] == []
+
+
+def test_only_a_page_with_a_diagram_loads_mermaid(site: Path) -> None:
+    texts = [page.read_text("utf-8") for page in site.rglob("*.html")]
+    assert {('class="mermaid"' in text, "assets/mermaid.min.js" in text) for text in texts} == {(True, True), (False, False)}
+
+
+def test_the_site_has_the_dashboards_logo(site: Path) -> None:
+    assert (site / "assets" / "icon.svg").read_bytes() == (ROOT / "src/rota/dashboard/static/icon.svg").read_bytes()
+    assert '<img src="./assets/icon.svg"' in (site / "index.html").read_text("utf-8")
 
 
 @pytest.mark.parametrize(("target", "builds"), [("other.md#section", True), ("other.md#missing", False), ("missing.md", False)])
@@ -59,6 +68,7 @@ def test_a_broken_link_or_anchor_fails_the_build(tmp_path: Path, target: str, bu
     docs = tmp_path / "docs"
     docs.mkdir()
     shutil.copy(ROOT / "docs" / "api_extension.py", docs)
+    shutil.copytree(ROOT / "docs" / "overrides", docs / "overrides")
     (docs / "index.md").write_text(f"# Home\n\n[Link]({target})\n")
     (docs / "other.md").write_text("# Other\n\n## Section\n")
     command = [sys.executable, "-m", "zensical", "build", "--strict"]
