@@ -14,9 +14,12 @@ if on_rota := "BENCH_ON_ROTA" in os.environ:
 app = Celery("bench", broker=f"rota+{script.url()}" if on_rota else script.url())
 app.conf.update(task_ignore_result=True, task_acks_late=os.environ.get("BENCH_ACK", "late") == "late")
 if on_pgmq := not on_rota and script.url().startswith("postgres"):
+    from psycopg.conninfo import conninfo_to_dict, make_conninfo
+
+    conninfo = make_conninfo(**conninfo_to_dict(script.url()))  # PGMQ ignores the socket in a URL
     app.conf.update(broker_url="pgmq://localhost/", worker_enable_remote_control=False)
     app.conf.broker_transport_options = {
-        "conn_string": script.url(),
+        "conn_string": conninfo,
         "init_extension": False,
         "use_notify": True,
         "notify_throttle_interval_ms": 0,
@@ -43,7 +46,7 @@ def setup() -> None:
     if on_pgmq:
         from pgmq.install import install_pgmq_from_sql
 
-        install_pgmq_from_sql(dsn=script.url())
+        install_pgmq_from_sql(dsn=conninfo)
 
 
 def enqueue(n: int) -> None:

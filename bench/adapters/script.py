@@ -34,6 +34,8 @@ def main() -> None:
     """Run the function named on the command line; its arguments are whole numbers."""
     adapter, name, *arguments = sys.argv[1:]
     getattr(importlib.import_module(adapter), name)(*map(int, arguments))
+    if "pgmq" in sys.modules:  # kombu leaves its pool open, whose threads delay the exit by 20 seconds
+        os._exit(0)
 
 
 def wait_at_gate() -> None:

@@ -31,6 +31,9 @@ def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
     assert ended.stderr == ""
     assert "Everything adds up" in ended.stdout
     assert "worker risky was killed by SIGKILL" in ended.stdout
+    assert "demo.crash was rescued from the dead worker: queued again" in ended.stdout
+    assert "on attempt" not in ended.stdout
+    assert "rota.signals" not in ended.stdout
     assert "WRONG" not in ended.stdout
     assert "\x1b" not in ended.stdout
     assert "Next:" in ended.stdout

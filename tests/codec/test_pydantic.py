@@ -147,3 +147,11 @@ def test_a_model_that_would_change_is_rejected(annotation: Any, value: Any, word
 def test_an_invalid_payload_is_reported_with_its_path() -> None:
     with pytest.raises(ArgumentsError, match=r"task: x\[0\]\.lines\[0\]\.unitPrice: Field required"):
         taking(list[Order]).decode('{"x":[{"lines":[{}]}]}')
+
+
+def test_a_loss_is_named_by_its_whole_path() -> None:
+    class Basket(BaseModel):
+        logins: dict[str, list[Annotated[int, AfterValidator(lambda number: number and number + 1)]]]
+
+    with pytest.raises(ArgumentsError, match=r"\.logins\['ada'\]\[1\] is 2 and would come back as 3"):
+        round_trip(Basket, Basket(logins={"ada": [0, 1]}))

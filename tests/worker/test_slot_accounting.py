@@ -108,3 +108,10 @@ def test_a_hung_retry_policy_is_replaced_only_for_its_own_task(slots):
         outcomes = dict(slots.take_outcomes())
     assert outcomes[other].wait == 77 * SECOND
     assert "did not return" in outcomes[hung].failure.message
+
+
+@pytest.mark.parametrize(("max_sleep", "is_woken"), [(5, False), (61, True)])
+def test_the_dispatcher_is_woken_only_for_a_deadline_that_it_could_sleep_through(slots, attempt, max_sleep, is_woken):
+    slots.max_sleep = max_sleep
+    slots.start_timer(timed := attempt())
+    assert (slots.wakeup.wait(0), timed in slots.timed) == (is_woken, True)
