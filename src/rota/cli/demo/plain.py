@@ -6,15 +6,15 @@ from collections.abc import Sequence
 
 import click
 
-from rota.cli.demo.run import Frame
+from rota.cli.demo.run import STORY, Frame, describe
 from rota.cli.demo.verify import Check
 from rota.model import State
 
-_INTERVAL = 1.0
+_INTERVAL = 3.0
 
 
 class PlainDisplay:
-    """Prints job counts once a second, and a line for each warning, worker crash and restart."""
+    """Prints job counts every few seconds, and a line for each failed or lost job, worker crash and restart."""
 
     def __init__(self) -> None:
         self._next = 0.0
@@ -27,12 +27,11 @@ class PlainDisplay:
 
     def begin(self, url: str) -> None:
         click.echo(f"A shop's afternoon on {url}, with three worker processes.")
+        click.echo(f"{STORY}\n")
 
     def show(self, frame: Frame) -> None:
         for record in frame.logs:
-            if record["level"] in ("warning", "error", "critical"):
-                cause = f" ({record['trace'].splitlines()[-1]})" if record.get("trace") else ""
-                click.echo(f"{frame.elapsed:5.1f} s  {record['worker']}: {record['message']}{cause}")
+            click.echo(f"{frame.elapsed:5.1f} s  {describe(record)}")
         for worker in frame.changed:
             event = (
                 f"worker {worker.name} {worker.exit_reason}"
@@ -40,10 +39,10 @@ class PlainDisplay:
                 else f"worker {worker.name} was restarted"
             )
             click.echo(f"{frame.elapsed:5.1f} s  {event}")
-        if frame.elapsed >= self._next:
+        if frame.elapsed >= self._next and frame.states[State.RUNNING]:
             self._next = frame.elapsed + _INTERVAL
             states = ", ".join(f"{frame.states[state]} {state}" for state in State if frame.states[state])
-            click.echo(f"{frame.elapsed:5.1f} s  {states}")
+            click.echo(f"{frame.elapsed:5.1f} s  {states}; {frame.retries} retries so far")
 
     def end(self, checks: Sequence[Check], took: float, next_steps: Sequence[str]) -> None:
         click.echo("")

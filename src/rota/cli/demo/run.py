@@ -33,6 +33,19 @@ _TIMEOUT = 60.0
 """Seconds without an enqueue or a finished job after which the demo gives up. A busy machine starts workers slowly."""
 
 
+STORY = "A partner's API fails now and then, a few jobs fail for good, and one job kills its worker twice. No job may be lost."
+
+
+def describe(record: dict[str, Any]) -> str:
+    """Return a worker's log record as a line of the story."""
+    if record.get("event") == "lost":
+        return f"{record['task']} was rescued from the dead worker: {record['reason'].rpartition('; ')[2]}"
+    if record.get("event") == "failed":
+        return f"{record['task']} failed for good: {record['reason']}"
+    cause = f" ({record['trace'].splitlines()[-1]})" if record.get("trace") else ""
+    return f"{record['worker']}: {record['message']}{cause}"
+
+
 @dataclass
 class Frame:
     """The state of the demo for one refresh of the display."""
@@ -47,7 +60,9 @@ class Frame:
     changed: list[WorkerProcess]
     """Workers that died or were restarted since the previous frame."""
     logs: list[dict[str, Any]]
-    """Workers' log records since the previous frame."""
+    """Workers' warnings and errors since the previous frame, without the retries that the scenario expects."""
+    retries: int
+    """The number of those retries so far."""
 
 
 class Display(Protocol):
@@ -86,15 +101,17 @@ def _run_until_done(app: Rota, shop: Any, workers: Workers, display: Display, be
     """Enqueue jobs and refresh the display until all jobs have stayed finished for `_SETTLE_TIME`, or the timeout expires."""
     started = monotonic()
     settled_since: float | None = None
-    most_done, progress_at = 0, 0.0
+    most_done, progress_at, retries = 0, 0.0, 0
     while settled_since is None or monotonic() - settled_since < _SETTLE_TIME:
         elapsed = monotonic() - started
         shop.tick(elapsed)
         states = {state: number - before[state] for state, number in _states(app).items()}
         changed = workers.poll()
         logs = [workers.logs.popleft() for _ in range(len(workers.logs))]
+        retries += sum(record.get("event") == "again" for record in logs)
+        logs = [each for each in logs if each["level"] in ("warning", "error", "critical") and each.get("event") != "again"]
         done = sum(number for state, number in states.items() if state.final)
-        display.show(Frame(elapsed, states, done, shop.total, _reports(app), workers.processes, changed, logs))
+        display.show(Frame(elapsed, states, done, shop.total, _reports(app), workers.processes, changed, logs, retries))
         if done > most_done or not shop.closed:
             most_done, progress_at = done, elapsed
         if shop.closed:

@@ -12,7 +12,7 @@ from rich.progress_bar import ProgressBar
 from rich.table import Table
 from rich.text import Text
 
-from rota.cli.demo.run import Frame
+from rota.cli.demo.run import Frame, describe
 from rota.cli.demo.verify import Check
 from rota.model import State
 
@@ -25,10 +25,7 @@ STYLES = {
     State.FAILED: "red",
     State.CANCELLED: "bright_black",
 }
-_EVENT_STYLES = {"succeeded": "green", "again": "yellow", "failed": "red", "lost": "magenta", "cancelled": "bright_black"}
 _MAX_EVENTS = 12
-_MAX_SUCCESSES = 3
-"""Successes listed per frame, capped so that they do not hide other events."""
 
 
 class TerminalDisplay:
@@ -81,6 +78,7 @@ class TerminalDisplay:
             mark = Text(self._pass_mark, "bold green") if check.passed else Text(self._fail_mark, "bold red")
             rows.add_row(mark, Text(check.description, "" if check.passed else "bold red"))
         title = f"everything adds up ({took:.1f} s)" if all_passed else "something does not add up"
+        self._console.print(*self._latest, sep="\n")  # the live display has vanished
         self._console.print(Panel(rows, title=title, title_align="left", border_style="green" if all_passed else "red"))
         self._console.print("Next:", style="bold")
         for step in next_steps:
@@ -92,7 +90,7 @@ class TerminalDisplay:
         bar.add_column()
         bar.add_column(ratio=1)
         bar.add_column(justify="right", no_wrap=True)
-        summary = Text(f"{frame.done} of {frame.total} jobs   {frame.elapsed:4.1f} s", "bold")
+        summary = Text(f"{frame.done} of {frame.total} jobs, {frame.retries} retries   {frame.elapsed:4.1f} s", "bold")
         bar.add_row(Text("a shop's afternoon", "bold"), ProgressBar(total=max(frame.total, 1), completed=frame.done), summary)
         return Panel(
             bar,
@@ -130,18 +128,15 @@ class TerminalDisplay:
         return Panel(rows, title="workers and reports", title_align="left", border_style="bright_black", height=9)
 
     def _add_events(self, frame: Frame) -> None:
-        successes = [record for record in frame.logs if record.get("event") == "succeeded"]
-        hidden = {id(record) for record in successes[:-_MAX_SUCCESSES]}
         for record in frame.logs:
-            if id(record) not in hidden and (kind := record.get("event")):
-                line = Text(f"{record['worker']:7}", "bright_black", no_wrap=True, overflow="ellipsis")
-                line.append(record["message"], _EVENT_STYLES.get(kind, ""))
-                line.append(f"  {record['took'] * 1000:.0f} ms" if kind == "succeeded" else "", "bright_black")
-                self._latest.append(line)
+            style = "magenta" if record.get("event") == "lost" else "red"
+            self._latest.append(Text(describe(record), style, no_wrap=True, overflow="ellipsis"))
         for worker in frame.changed:
             if worker.died_at is not None:
                 self._latest.append(
-                    Text(f"{worker.name:7}the process {worker.exit_reason}", "bold red", no_wrap=True, overflow="ellipsis")
+                    Text(f"worker {worker.name} {worker.exit_reason}", "bold red", no_wrap=True, overflow="ellipsis")
                 )
             else:
-                self._latest.append(Text(f"{worker.name:7}was restarted", "bold green", no_wrap=True, overflow="ellipsis"))
+                self._latest.append(
+                    Text(f"worker {worker.name} was restarted", "bold green", no_wrap=True, overflow="ellipsis")
+                )

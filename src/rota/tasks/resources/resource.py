@@ -60,9 +60,9 @@ class Resource(Generic[T]):
         self.manager = _manager_factory(function)
         """Returns a new context manager."""
         self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
-        """Whether the hook is a class that needs no event loop. Its constructor may block."""
+        """Whether the function is a class that needs no event loop. Its constructor may block."""
         self.is_sync = self.is_sync_class or inspect.isgeneratorfunction(inspect.unwrap(function))
-        """Whether the hook is known to need no event loop. A plain function may return either kind of context manager."""
+        """Whether the function is known to need no event loop. A plain function may return either kind of context manager."""
         self.overrides: list[T] = []
         self.find = find
         self.opening: Callable[..., Iterable[None]] | None = None
@@ -75,7 +75,7 @@ class Resource(Generic[T]):
         self.__doc__ = function.__doc__
 
     def get(self) -> T:
-        """Return the value that the hook provided. A per-job resource opens at the first call, which raises its errors.
+        """Return the value that the function provided. A per-job resource opens at the first call, which raises its errors.
 
         So does a resource of other queues. Raises `ResourceError` if the resource is not available here.
         """
@@ -133,7 +133,7 @@ class Transaction(Resource[T]):
 
 
 def _manager_factory(function: Any) -> Callable[[], Any]:
-    """Return a function that creates the hook's context manager. Raises `ConfigError` if it cannot be a resource."""
+    """Return a function that creates the function's context manager. Raises `ConfigError` if it cannot be a resource."""
     if not callable(function):
         raise ConfigError(f"{brief(function)} is not a function: apply @app.resource to a function that yields the resource")
     if inspect.iscoroutinefunction(function):

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer
 
 _OTHER_FLOW = (
-    "It was opened in another asyncio task or thread, as under gather or wait_for. If its hook cannot close elsewhere, ask for "
+    "It was opened in another asyncio task or thread, as under gather or wait_for. If it cannot close elsewhere, ask for "
     "it first in the task function or step itself."
 )
 
