@@ -16,7 +16,7 @@ import script
 import tally
 
 from rota import Cron, Limit, Rota, current_job
-from rota.tasks.limits.fairness import FairKey
+from rota.tasks.declaration.keys import FairKey
 
 JOBS_PER_KEY = 10
 

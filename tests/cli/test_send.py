@@ -11,6 +11,7 @@ import pytest
 
 from cli.conftest import Call, environment, run
 from rota import Rota
+from support.workers import eventually, working
 
 pytestmark = pytest.mark.slow
 
@@ -154,3 +155,13 @@ def test_python_spellings_are_read_by_annotation_and_keyword_syntax_warns(folder
     done = run("send", "--app", "till:app", "--json", "till.pay", "True", "0", "None", "no", "code=7", "a=b", cwd=folder)
     assert json.loads(done.stdout)["args"] == [True, False, None, "no", "code=7", "a=b"]
     assert done.stderr == """rota: 'code=7' is a positional argument; to set code, use --kwargs '{"code": …}'\n"""
+
+
+def test_a_tasks_own_debounce_replaces_the_waiting_job(call: Call, url: str) -> None:
+    with Rota(url) as app:
+        reindex = app.task(name="reindex", key="all", replace=True, delay="1h")(lambda version: None)
+        job = reindex.enqueue(1)
+        with working(app):  # which stores the task's options
+            eventually(lambda: app.store.declared("reindex"))
+        call("send", "reindex", "--kwargs", '{"version": 2}')
+        assert job.refresh().row.args == '{"version":2}'

@@ -309,6 +309,9 @@ def test_an_owners_first_page_has_its_jobs_and_next_is_one_of_them(app, quote, m
     assert ([job["id"] for job in last["jobs"]], last["next"]) == ([own[0]], None)
 
 
-def test_a_declared_key_is_the_same_for_every_caller(app):
+def test_a_declared_key_is_the_callers_own_unless_keys_are_shared(app):
     own = app.task(name="quote", key=lambda customer: customer)(lambda customer: None).enqueue("mine")
-    assert Caller(app).post().json()["id"] == own.id
+    first, second = (Caller(app).post().json() for _ in range(2))
+    assert (first["key"], second["id"]) == ("mine", first["id"])
+    assert first["id"] != own.id
+    assert Caller(app, shared=["key"]).post().json()["id"] == own.id

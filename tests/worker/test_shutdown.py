@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import signal
 import threading
 import time
 from pathlib import Path
@@ -236,3 +237,37 @@ def test_an_error_during_a_shutdown_uses_no_attempt(app: Rota, go: threading.Eve
         go.set()
     assert job.refresh().status == state
     assert ("the sidecar is gone" in job.row.reason) == (state == "failed")
+
+
+def test_an_item_whose_error_a_batch_returns_during_a_shutdown_uses_no_attempt(app: Rota, go: threading.Event) -> None:
+    begun = threading.Event()
+
+    @app.batch(size=3, wait=60, max_attempts=1)
+    def convert(numbers: list[int]) -> list[Exception | None]:
+        begun.set()
+        go.wait(PATIENCE)
+        return [None, ConnectionError("the sidecar is gone"), Abandon("corrupt")]
+
+    jobs = convert.enqueue_many([(1,), (2,), (3,)])
+    with working(app) as worker:
+        assert begun.wait(PATIENCE)
+        worker.request_stop(PATIENCE)
+        go.set()
+    assert [(job.refresh().status.final, job.status == "failed") for job in jobs] == [
+        (True, False),
+        (False, False),
+        (True, True),
+    ]
+
+
+def test_an_error_between_a_signal_and_its_handler_uses_no_attempt(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.execution.attempt._SIGNAL_DELAY", PATIENCE)
+
+    @app.task(max_attempts=1)
+    def convert() -> None:
+        signal.raise_signal(signal.SIGTERM)  # only the main thread runs the handler
+        raise RuntimeError("ffmpeg failed")
+
+    job = convert.enqueue()
+    assert Worker(app).run() == 0
+    assert job.refresh().status == "queued"

@@ -9,11 +9,12 @@ import _thread
 import math
 import os
 import signal
+import socket
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from types import FrameType
 from typing import Any, NoReturn
 
@@ -136,6 +137,51 @@ def is_terminated(error: BaseException | None) -> bool:
     return False
 
 
+class _Arrivals:
+    """Reads the numbers that the interpreter writes to its wake-up socket as soon as a signal arrives."""
+
+    def __init__(self, numbers: Collection[int], reader: socket.socket) -> None:
+        self._numbers, self._reader, self._lock = frozenset(numbers), reader, threading.Lock()
+        self._seen_at = -math.inf
+
+    def age(self) -> float:
+        with self._lock, suppress(OSError):  # nothing has arrived
+            if not self._numbers.isdisjoint(self._reader.recv(4096)):
+                self._seen_at = time.monotonic()
+        return time.monotonic() - self._seen_at
+
+
+_arrivals: list[_Arrivals] = []
+
+
+@contextmanager
+def noting_arrivals(numbers: Collection[int]) -> Iterator[None]:
+    """Let any thread see these signals before their handler has run, which waits for the main thread to get the GIL."""
+    reader, writer = socket.socketpair()
+    with reader, writer:
+        reader.setblocking(False)
+        writer.setblocking(False)
+        if (earlier := signal.set_wakeup_fd(writer.fileno(), warn_on_full_buffer=False)) != -1:
+            signal.set_wakeup_fd(earlier)  # an event loop needs it
+        else:
+            _arrivals.append(_Arrivals(numbers, reader))
+        try:
+            yield
+        finally:
+            _stop_noting()
+
+
+def arrived_within(seconds: float) -> bool:
+    """Return whether a signal of `noting_arrivals` was first seen that recently."""
+    return any(each.age() < seconds for each in _arrivals)
+
+
+def _stop_noting() -> None:
+    if _arrivals:
+        _arrivals.clear()
+        signal.set_wakeup_fd(-1)
+
+
 def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:
     """Give SIGTERM its default action in children forked while `in_job()` is true, if a server's handler is installed."""
     _job_checks[:] = [in_job]
@@ -154,6 +200,7 @@ def _unblock() -> None:
 
 def _reset() -> None:
     try:
+        _stop_noting()  # or the parent would take the child's signals for its own
         if any(in_job() for in_job in _job_checks):
             signal.set_wakeup_fd(-1)  # or the server's event loop would take the child's signals for its own
             if callable(signal.getsignal(signal.SIGTERM)):

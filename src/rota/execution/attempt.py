@@ -18,7 +18,7 @@ from rota._introspection.call_sites import CallSite
 from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.contexts import detached
-from rota._utils.os_signals import is_terminated
+from rota._utils.os_signals import arrived_within, is_terminated
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
 from rota.execution.attempt_error import NO_ERROR, AttemptError
@@ -292,7 +292,7 @@ class Attempt:
             if own is None:
                 item.error = error
             item.started, item.started_at, item.ended, item.wrapped = self.started, self.started_at, self.ended, self.wrapped
-            item.phase = self.phase
+            item.phase, item.context = self.phase, self.context
             ended.append((item, own or shared))
         if self.call_log is not None and ended:
             self.call_log.outcomes = ended
@@ -546,9 +546,9 @@ class Attempt:
         if self.task.at_most_once or self.ending_until or find_job_control(error) is not None:
             return False
         if self.overseer is not None or self.task.isolated:
-            until = monotonic() + (_SIGNAL_DELAY if is_terminated(error) else 0)
+            until = monotonic() + (_SIGNAL_DELAY if is_terminated(error) or arrived_within(_SIGNAL_DELAY) else 0)
             while not self.must_stop() and monotonic() < until:
-                time.sleep(_SIGNAL_DELAY / 100)
+                time.sleep(0.005)
         return self.stop == SHUTDOWN
 
     def report_progress(self, progress: str) -> None:

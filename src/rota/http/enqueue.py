@@ -30,7 +30,7 @@ from rota.http.batches import Batches
 from rota.http.context import Context, respond
 from rota.http.idempotency import HEADER, IdempotentRequest, look_up
 from rota.http.problems import HttpError
-from rota.http.scopes import may_follow, owned, scoped_options, with_fixed_arguments
+from rota.http.scopes import may_follow, owned, scoped_name, scoped_options, with_fixed_arguments
 from rota.model import JobRow, NewJob
 from rota.model.jobs import row_of_new
 from rota.rules.keys.pending_requests import KEY_PREFIX
@@ -296,7 +296,10 @@ def new_job(context: Context, task: AnyTask, call: Call) -> NewJob:
     try:
         args, kwargs = task.signature.validate(encode_untyped(tuple(call.args), call.kwargs, context.app.max_payload))
         _check_names(kwargs)  # now with the names of positional arguments
-        return owned(context.grant, bound._new_job(args, kwargs))
+        job = bound._new_job(args, kwargs)
+        if job.key is not None and call.options.key is None and context.grant.scopes("key"):  # the task has declared it
+            job = msgspec.structs.replace(job, key=scoped_name(context.grant, job.key))
+        return owned(context.grant, job)
     except PayloadTooLarge as error:
         raise HttpError(413, str(error)) from None
     except (ArgumentsError, ConfigError, TypeError) as error:  # a Django task's signature raises the last

@@ -123,6 +123,11 @@ def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
     given = {name: declared.get(name) for name in CALL_DEFAULTS}
     if callable(given["key"]):
         base, given["key"] = structs.replace(base, computes_key=True), None
+    elif isinstance(key := given["key"], str) and "}" in key.partition("{")[2]:
+        raise ConfigError(
+            f"key={brief(key)} is no template, so all jobs of the task would share it: pass a function of the task's "
+            'arguments, such as key=lambda id: f"doc:{id}"'
+        )
     options = apply(base, given)
     if given["key_until"] is not None and not options.has_key:
         raise ConfigError("key_until says how long the unique key lasts: pass a key with it")

@@ -19,7 +19,7 @@ from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
 from rota._utils.lazy_modules import load_lazy_modules
-from rota._utils.os_signals import install_handler, reset_sigterm_in_forks, stop_signals
+from rota._utils.os_signals import install_handler, noting_arrivals, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota.codec import kind_and_message, message_of
@@ -221,7 +221,7 @@ class Worker(Generic[AppT]):
         """
         previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
         try:
-            with capturing_prints() if self._keeps_logs else nullcontext():
+            with noting_arrivals(previous), capturing_prints() if self._keeps_logs else nullcontext():
                 self.start()
                 self._rerun_guard.uninstall()  # a job that reloads a module must not end a dedicated process
                 while not self._ended.is_set():

@@ -95,7 +95,7 @@ def test_flower(pool):
         task(later := divide.apply_async([1, 1], countdown=600), "RECEIVED")
         assert 'id="task-revoke"' in fetch(f"/task/{later.id}")
         assert fetch(f"/api/task/revoke/{later.id}", b"")
-        task(later, "REVOKED")
+        assert later.id in app.control.inspect([name]).revoked()[name]  # as in Celery, its event follows when it is due
         if pool == "prefork":
             assert "WorkerLostError" in task(crash.delay(), "FAILURE")["exception"]
             task(waiting := wait_for.delay("never"), "STARTED")

@@ -47,6 +47,7 @@ def test_using_replaces_them_under_its_own_rules():
         ({"key": None}, "pass a key with it"),
         ({"key": None, "replace": None, "key_until": "1h"}, "pass a key with it"),
         ({"key": lambda id: id}, "asks for 'id'"),
+        ({"key": "doc:{doc_id}"}, "is no template"),
         ({"max_delay": 1}, "shorter than delay"),
     ],
 )

@@ -53,7 +53,8 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
         else:
             run = run or Run.start(app, source.digest)
             _enqueue(app, source, run, "stdin" if path == "-" else path)
-            summary = f"enqueued {plural(new)} of {name}{earlier}"
+            unless = ", except those whose key was taken" if source.bound._task.options.has_key else ""
+            summary = f"enqueued {plural(new)} of {name}{unless}{earlier}"
             if wait:
                 echo(summary, err=True)
                 ctx.exit(_wait(app, source, run, as_json))

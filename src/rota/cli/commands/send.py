@@ -126,6 +126,7 @@ def send(
     options = {option: value for option, value in options.items() if option not in _ONLY_WITH_FILE}
     positional, named = parse_call(args, json_args, kwargs)
     options["after"] = options["after"] or None
+    options["replace"] = options["replace"] or None  # `False` would override the task's own option
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
@@ -140,7 +141,8 @@ def send(
     if job.existed:
         effect = "it was replaced" if replaces else "none was added"
         key = "that key" if options["key"] is None else f"the key {options['key']!r}"
-        holder = "an unfinished" if options["key_until"] in (None, "finished", "started") else "an earlier"
+        lasts = options["key_until"] not in (None, "finished", "started") or app._client.defaults(name).key_for is not None
+        holder = "an earlier" if lasts else "an unfinished"
         echo(f"rota: {holder} job of {name} has {key}, so {effect}", err=True)
     if not as_json:
         echo(job.id)

@@ -8,10 +8,10 @@ from typing import Any
 from rota.codec import failure_of
 from rota.codec.converters.arrays import is_array_class
 from rota.codec.values import describe_type
-from rota.execution.attempt import Attempt
+from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
-from rota.execution.outcomes import conclude, outcome_of
+from rota.execution.outcomes import classify_error, conclude, outcome_of
 from rota.execution.success import success_with
 from rota.model import (
     SUCCEEDED,
@@ -72,10 +72,14 @@ def settle_results(call: BatchCall[Attempt], value: Any) -> Outcome:
     """Give each item the outcome for its part of the returned value, and return that of the first job."""
     jitter = random.random()  # noqa: S311  # the same for all, so that retried items are due together
     outcomes: dict[str, Outcome] = {}
+    in_shutdown: bool | None = None
     for item, own in zip(call.passed, [None] * len(call.passed) if value is None else value, strict=True):
         if (error := _error_in(item, own)) is not None:
-            error = find_job_control(error) or error
-            outcomes[item.job.id] = outcome_of(item, Raised(error, failure_of(error)), jitter)
+            if (control := find_job_control(error)) is None and in_shutdown is None:  # once, because that may wait
+                in_shutdown = call.first.is_stopped_by(error) and call.first.stop == SHUTDOWN
+            error = control or error
+            end = classify_error(call.first, error) if in_shutdown and control is None else Raised(error, failure_of(error))
+            outcomes[item.job.id] = outcome_of(item, end, jitter)
         elif call.is_rolled_back:
             outcomes[item.job.id] = ROLLED_BACK
         elif item.task.keep_result:

@@ -26,8 +26,8 @@ from rota.rules.suggestions import did_you_mean
 from rota.stores.fallback import extended
 
 _NOTICE = (
-    "Rota calls no step and writes nothing. Code outside steps runs, as in every replay, and also behind a job's last saved "
-    "step or wait if the new code lacks that."
+    "Rota calls no step and writes nothing. Code outside steps runs, as in every replay. If the new code lacks a job's "
+    "last saved step, the code after it runs too."
 )
 _UNJUDGED_STATUS = 3
 _PROGRESS_FROM = 200
