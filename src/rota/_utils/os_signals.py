@@ -145,6 +145,8 @@ class _Arrivals:
         self._seen_at = -math.inf
 
     def age(self) -> float:
+        if hasattr(signal, "pthread_sigmask"):  # unblocking delivers a signal whose thread has not been scheduled yet
+            signal.pthread_sigmask(signal.SIG_SETMASK, signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers))
         with self._lock, suppress(OSError):  # nothing has arrived
             if not self._numbers.isdisjoint(self._reader.recv(4096)):
                 self._seen_at = time.monotonic()
