@@ -73,7 +73,7 @@ def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
 
 
 def test_names_are_distinct_and_documented() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "reference" / "health-checks.md").read_text("utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "reference" / "problems.md").read_text("utf-8")
     assert len(set(NAMES)) == len(ProblemKind) + len(StoreWarning)
     assert [name for name in NAMES if f"| `{name}` |" not in page] == []
 

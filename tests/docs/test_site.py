@@ -18,8 +18,8 @@ from rota.worker import Worker
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]  # the first to run builds the site
 
 ROOT = Path(__file__).parents[2]
-INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen"}
-"""The methods of `Worker` that only the supervisor and the embedded worker call."""
+INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen", "there", "athere"}
+"""The methods of `Worker` that only the supervisor and the embedded worker call, and the old name of `store_exists`."""
 
 
 @pytest.mark.parametrize(

@@ -139,8 +139,10 @@ def test_any_dropped_tables_are_created_again(url, db):
         drop(db, *dropped)
         with Rota(url) as app:
             steps = [f"restore_{table}" for table in dropped]
-            assert [migration.name for migration in app.pending()] == steps
-            assert (app.migrate(), app.migrate()) == (steps, [])
+            pending, done = [migration.name for migration in app.pending()], app.migrate()
+            for names in (pending, done):  # Postgres builds some indexes in steps of their own
+                assert [name for name in names if "_index_" not in name] == steps
+            assert app.migrate() == []
             assert [job.task for job in app.jobs()] == ([] if "rota_jobs" in dropped else ["kept"])
         assert shape(db) == before
     assert works(url)

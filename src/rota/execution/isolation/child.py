@@ -28,7 +28,7 @@ from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.isolation.main import MAY_END, STOP, Interruption, JobRequest, Setting, serve
-from rota.execution.isolation.process_tree import kill_tree
+from rota.execution.isolation.process_tree import kill_tree, members
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
 from rota.execution.outcomes import classify_error, conclude, not_started, refusal_to_begin, timed_out
@@ -102,6 +102,8 @@ class Child:
         self._signal_for = signal_for
         self._signalled: StopSignal | None = None
         """The signal that the running job has been sent."""
+        self._descendants: set[int] = set()
+        """Those of a process that has been signalled, and so may exit before it is killed."""
         self._refused = False
         """Whether the running job may no longer claim its end: it has asked too late, or its process was killed."""
         self._process: BaseProcess | ForkedProcess | None = None
@@ -232,7 +234,7 @@ class Child:
 
     def _kill_tree(self) -> None:
         if (process := self._process) is not None and process.pid is not None and os.getpid() == self._owner:
-            kill_tree(process.pid)
+            kill_tree(process.pid, self._descendants)
             process.kill()  # it may not lead a group yet
 
     def _discard(self) -> None:
@@ -245,7 +247,7 @@ class Child:
             self._process.close()
         self._pipe = self._process = self._setting = None
         self._exiting = self._ready = False
-        self._jobs = 0
+        self._jobs, self._descendants = 0, set()
 
     def _start_or_release(self, attempt: Attempt) -> Released | None:
         """Start the process if needed. If the system is out of resources, release the job: it is not at fault."""
@@ -372,6 +374,7 @@ class Child:
         assert self._pipe is not None
         assert self._process is not None
         assert self._process.pid is not None
+        self._descendants = members(self._process.pid)
         deadline, self._signalled = monotonic() + sent.grace, sent
         with suppress(EOFError, OSError):  # the process has exited
             self._pipe.send(Interruption(attempt.stop if attempt.interrupted and attempt.stop else TIMED_OUT, sent.may_succeed))
@@ -379,7 +382,9 @@ class Child:
             while not self._refused and monotonic() < deadline and attempt.stop != LOST:
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
                     if sent.may_succeed and isinstance(outcome, Succeeded):
+                        self._descendants = set()
                         return outcome
+                    self._descendants |= members(self._process.pid)
                     self.request_exit()
         return None
 

@@ -6,12 +6,16 @@ import os
 import signal
 import sys
 import threading
+from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
 
-def kill_tree(pid: int) -> None:
-    """Kill the process group that `pid` leads. On Linux and Windows, also kill descendants that left the group."""
+def kill_tree(pid: int, known: Collection[int] = ()) -> None:
+    """Kill the process group that `pid` leads. On Linux and Windows, also kill descendants that left the group.
+
+    `known` are its recent `members`. One that has left the session cannot be found once its parent has exited.
+    """
     if sys.platform == "win32":
         taskkill = Path(os.environ.get("SYSTEMROOT", r"C:\Windows"), "System32", "taskkill.exe")
         import subprocess  # slow to import, and needed only on Windows
@@ -19,7 +23,7 @@ def kill_tree(pid: int) -> None:
         with suppress(OSError, subprocess.TimeoutExpired):
             subprocess.run([taskkill, "/F", "/T", "/PID", str(pid)], capture_output=True, check=False, timeout=10)
     elif hasattr(os, "killpg"):
-        others = _members(pid) - {pid}
+        others = members(pid).union(known) - {pid}
         # The leader goes first, or its task could see a program end, carry on and report success.
         for target in [*others, -pid] if pid == os.getpid() else [pid, -pid, *others]:
             with suppress(OSError):  # it has exited, or belongs to another user
@@ -62,7 +66,7 @@ def _watch(sentinel: int, parent: int | None) -> None:
     os._exit(1)
 
 
-def _members(leader: int) -> set[int]:
+def members(leader: int) -> set[int]:
     """Return the processes of this leader's session and their descendants. Empty on a system without Linux's `/proc`."""
     children: dict[int, list[int]] = {}
     pending: list[int] = []
