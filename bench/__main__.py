@@ -79,6 +79,7 @@ def run_section(section: Section, stores: Stores, options: argparse.Namespace) -
     if not results.samples:
         return session.troubles
     facts = facts_of([c for c in contenders if c.name in results.contenders(c.store)], stores)
+    facts["flags"] = "" if options.rounds == 3 else f" --rounds {options.rounds}"
     stamp = facts["when"].replace(" ", "-").replace(":", "")
     (WORK / f"samples-{stamp}-{section.names[0]}.json").write_text(report.raw(results, facts, session.troubles))
     text = report.render_section(section, results, facts, session.troubles)

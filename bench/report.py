@@ -24,7 +24,7 @@ def render_section(section: Section, results: Results, facts: dict[str, str], tr
     parts = [
         f"## {section.title}",
         section.method,
-        f"```console\n$ python -m bench --only {section.measures}\n```",
+        f"```console\n$ python -m bench --only {section.measures}{facts.get('flags', '')}\n```",
         comparison_table(results, section.compared),
         rota_table(results, section.unit, figures),
         "\n".join(f"- Not measured: {trouble.splitlines()[0]}" for trouble in troubles),
