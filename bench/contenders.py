@@ -179,6 +179,7 @@ CONTENDERS = (
         worker=celery_worker("solo", 1),
         unfinished="select exists (select from pgmq.q_celery)",
         settings="as on Redis, with the PGMQ transport installed from SQL, use_notify without throttling, no remote control",
+        measures=("ordinary", "throughput", "latency", "celery-app", "cold", "import"),
         package="celery",
         needs=CELERY_NEEDS,
         asynchronous=False,
