@@ -31,7 +31,7 @@ def connected(act: Callable[[Docket], Awaitable[object]]) -> None:
 
 def work() -> None:
     async def run(docket: Docket) -> None:
-        async with Worker(docket, concurrency=100, minimum_check_interval=timedelta(milliseconds=10)) as worker:
+        async with Worker(docket, concurrency=40, minimum_check_interval=timedelta(milliseconds=10)) as worker:
             await worker.run_forever()
 
     connected(run)
