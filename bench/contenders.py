@@ -277,7 +277,10 @@ CONTENDERS = (
         adapter="peer_docket",
         worker=("{bin}/python", "-c", "import peer_docket; peer_docket.work()"),
         unfinished="return redis.call('xlen', 'docket:stream')",
-        settings="40 slots (100 are slower), async tasks, minimum_check_interval 10 ms, execution_ttl=0 (keeps no finished job), hiredis",
+        settings=(
+            "40 slots (100 are slower), async tasks, minimum_check_interval 10 ms, execution_ttl=0 (keeps no finished job), "
+            "hiredis"
+        ),
         package="pydocket",
         needs=("pydocket", "redis[hiredis]"),
         bulk=False,
