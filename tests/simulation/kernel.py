@@ -6,6 +6,7 @@ import heapq
 import logging
 import math
 import random
+import time
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -62,11 +63,19 @@ class Kernel:
         } | {kind.__name__.lower(): partial(kind, self) for kind in (Lock, Event, Condition, Queue, Future, Wakeup)}
         with ExitStack() as stack:
             stack.enter_context(patch.multiple(primitives, **replacements))
+            stack.enter_context(patch("time.sleep", partial(self._sleep_if_simulated, time.sleep)))
             stack.enter_context(virtual_time(lambda: self._nanoseconds, lambda: self._nanoseconds + EPOCH * 10**9))
             stack.callback(random.setstate, random.getstate())
             random.seed(self.random.random())  # for the jitter of retries
             stack.callback(self._unwind)
             yield
+
+    def _sleep_if_simulated(self, real_sleep: Callable[[float], None], seconds: float) -> None:
+        """Replace `time.sleep`. Real threads, such as those of the test servers, keep the real clock."""
+        if hasattr(getcurrent(), "thread"):
+            self.sleep(seconds)
+        else:
+            real_sleep(seconds)
 
     @property
     def current(self) -> Thread:

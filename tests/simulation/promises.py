@@ -54,6 +54,8 @@ class Spec:
     """The seconds for which its key lasts, or "forever"."""
     fatal: bool = False
     """Whether it ends its worker's process at every attempt."""
+    exit_status: int = 0
+    """The status of a program that its first run starts."""
 
 
 @dataclass
@@ -293,7 +295,7 @@ class Promises:
             serials = [str(run.serial) for run in last if not run.superseded]
             self.require(row.result in serials, f"fence: {name} lacks the result of its last attempt")
         elif row.state is State.FAILED:
-            self.require(spec.once or spec.fatal, f"end: {name} failed: {row.reason}")
+            self.require(spec.once or spec.fatal or spec.exit_status, f"end: {name} failed: {row.reason}")
         else:
             orphaned = spec.parent is not None and self.row(spec.parent).state is not State.SUCCEEDED
             self.require(row.state.final and (row.id in self.cancelled or orphaned), f"end: {name} is {row.state.value}")

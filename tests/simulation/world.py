@@ -10,9 +10,8 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from types import SimpleNamespace
+from subprocess import CalledProcessError
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
@@ -99,6 +98,8 @@ class World(logging.Handler):
         self.max_attempts = max_attempts
         self.throttled = 0
         """At how many attempts every call of a batch raises `Retry`."""
+        self.tasks_heed_stop = True
+        """Whether every other run of a job looks at `should_stop`."""
         self.queues = ["default"]
         """The queues over which jobs are spread."""
         self.counts: Counter[str] = Counter()
@@ -124,8 +125,7 @@ class World(logging.Handler):
 
     def run(self, scenario: Callable[[World], object]) -> Promises:
         log = logging.getLogger("rota")
-        sleeps = patch("rota.execution.steps.run.time", SimpleNamespace(sleep=self.kernel.sleep))
-        with self.app, self.kernel.installed(), sleeps:
+        with self.app, self.kernel.installed():
             self.promises = Promises(self.kernel, self.app.store, LEASE)
             log.addHandler(self)
             try:
@@ -136,7 +136,8 @@ class World(logging.Handler):
         return self.promises
 
     def emit(self, record: logging.LogRecord) -> None:
-        expected = record.levelno == logging.ERROR and (not record.exc_info or isinstance(record.exc_info[1], OSError))
+        is_from_task = not record.exc_info or isinstance(record.exc_info[1], OSError | CalledProcessError)
+        expected = record.levelno == logging.ERROR and is_from_task
         self.promises.require(expected, f"log: {self.format(record)}")
 
     def start_worker(self, concurrency: int | dict[str | None, int], **options: Any) -> Link:
@@ -181,6 +182,12 @@ class World(logging.Handler):
             link = Link(self.kernel, "sender", self.app.store, LEASE, lambda _link, _name, call, args: call(*args), self.counts)
             link.weather = Weather(self.weather.latency, lost=0.2)
             self.kernel.spawn(link.process, partial(self._post if kind == "talking" else self._send_rivals, link, id))
+        return id
+
+    def enqueue_failing_program(self, seconds: float, exit_status: int) -> str:
+        """Enqueue a job whose first run starts a program that exits with this status."""
+        id = self.enqueue("plain", seconds)
+        self.promises.specs[id] = replace(self.promises.specs[id], exit_status=exit_status)
         return id
 
     def _post(self, link: Link, id: str) -> None:
@@ -362,7 +369,7 @@ class World(logging.Handler):
             self.promises.ticks[job.id] = job.scheduled_at.timestamp()
         timed = job.task == "timed"
         until = self.kernel.now + (min(seconds, 0.1) if timed and job.attempt > 1 else seconds)
-        heeds = run.claim % 2 and not timed
+        heeds = self.tasks_heed_stop and run.claim % 2 and not timed
         while (left := until - self.kernel.now) > 0:
             self.kernel.sleep(min(left, 0.1))
             if heeds and job.should_stop:
@@ -373,6 +380,9 @@ class World(logging.Handler):
         self._crash_if_fatal(link, [run])
         run.abandoned = timed or link in self._stopped
         self.promises.ended(run)
+        exit_status = self.promises.specs[run.id].exit_status
+        if exit_status and run.claim == 1:
+            raise CalledProcessError(exit_status, "convert")
         if fails:
             raise OSError("the job failed")
         run.returned = True
