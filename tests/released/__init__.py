@@ -12,8 +12,8 @@ from typing import Any
 
 HERE = Path(__file__).parent
 RECORDED = HERE / "recorded"
-RELEASES = "b9f8489", "e864245", "6d3800f4", "7e29f2da", "3b6ac7eb", "b0046ce9", "ebb6edd2"
-FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH = RELEASES
+RELEASES = "b9f8489", "e864245", "6d3800f4", "7e29f2da", "3b6ac7eb", "b0046ce9", "ebb6edd2", "95f2a511"
+FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH = RELEASES
 
 
 def recorded(name: str, release: str = FIRST) -> Any:

@@ -24,6 +24,8 @@ from typing import Any
 
 COMMIT = sys.argv[1]
 HERE = Path(__file__).resolve().parent
+PROGRAMS = "shop", "workshop", "agency", "bureau", "studio", "theatre", "market", "library"
+"""The module that fills the stores, for each of `RELEASES`."""
 
 
 def main() -> None:
@@ -139,11 +141,10 @@ def record_redis() -> None:
 
 
 def fill(kind: str, url: str) -> None:
-    from released import FIFTH, FIRST, FOURTH, SECOND, SIXTH, THIRD
+    from released import RELEASES
 
-    programs = {FIRST: "shop:Shop", SECOND: "workshop:Workshop", THIRD: "agency:Agency", FOURTH: "bureau:Bureau"}
-    program = (programs | {FIFTH: "studio:Studio", SIXTH: "theatre:Theatre"}).get(COMMIT, "market:Market")
-    shop = pkgutil.resolve_name(f"released.{program}")(url, Path("outbox"))
+    program = PROGRAMS[RELEASES.index(COMMIT)]
+    shop = pkgutil.resolve_name(f"released.{program}:{program.title()}")(url, Path("outbox"))
     with closing(shop.app):
         write(f"{kind}-contents", {"ids": shop.fill(), "contents": shop.contents()})
 

@@ -11,7 +11,7 @@ from rota.stores.shared.streaks import read_streaks
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
-@pytest.mark.slow(unless="redis")
+@pytest.mark.slow
 def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
     stored = recorded(f"{kind}-contents", SEVENTH)
     with loaded(kind, request, tmp_path, SEVENTH) as url, (market := Market(url, tmp_path, version=3)).app as app:
