@@ -16,18 +16,15 @@ from support.once import made_once
 ROOT = Path(__file__).parents[2]
 FOLDER = ROOT / ".celery"
 VERSIONS = {"5.5": "5.5.3", "5.6": "5.6.3", "5.7": "5.7.0"}
+QUICK = ("pytest", "celery-singleton", "sentry-sdk", "opentelemetry-sdk", "opentelemetry-instrumentation-celery>=0.50b0")
+"""What the quick tier imports. All of `PACKAGES` take twice as long to install."""
 PACKAGES = (
-    *("pytest", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
-    *("gevent", "psycopg-pool", "celery-singleton"),
-    *(
-        "sentry-sdk",
-        "opentelemetry-sdk",
-        "opentelemetry-exporter-otlp-proto-http",
-        "opentelemetry-instrumentation-celery>=0.50b0",
-    ),
+    *QUICK,
+    *("rota[postgres]", "pytest-timeout", "pydantic", "django", "django-celery-beat", "django-celery-results", "sqlalchemy"),
+    *("gevent", "psycopg-pool", "opentelemetry-exporter-otlp-proto-http"),
     *("cryptography", "psutil"),  # for Celery's own tests
 )
-MONITORS = ("flower", "prometheus-exporter-celery")
+MONITORS = ("rota[postgres]", "flower", "prometheus-exporter-celery")
 """These have an environment of their own: every `celery` command would import Flower, and the exporter pins old packages."""
 UV = (sys.executable, "-m", "uv", "--system-certs")
 
@@ -41,7 +38,7 @@ def python(version: str, packages: tuple[str, ...] = PACKAGES) -> Path:
     def make(work: Path) -> Path:
         _run(*UV, "venv", "--relocatable", "--python", sys.executable, work / "venv")
         install = (*UV, "pip", "install", "--python", work / "venv" / "bin" / "python")
-        _run(*install, "--editable", f"{ROOT}[celery,postgres,redis]", f"celery=={VERSIONS[version]}", *packages)
+        _run(*install, "--editable", f"{ROOT}[celery,redis]", f"celery=={VERSIONS[version]}", *packages)
         return work / "venv"
 
     return made_once(FOLDER / f"celery-{VERSIONS[version]}-{digest}", make) / "bin" / "python"

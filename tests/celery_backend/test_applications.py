@@ -29,11 +29,11 @@ def run(folder, *command, **variables):
     return done.stdout
 
 
-def run_tests(version, file, url, folder, *options, **variables):
+def run_tests(version, file, url, folder, *options, packages=environments.PACKAGES, **variables):
     shutil.copytree(HERE / "project", folder, dirs_exist_ok=True)
     # With Rota's plugin, pytest would rewrite the asserts of the whole package.
     options = ("-q", "-x", "--tb=short", "--disable-plugin-autoload", *options)
-    run(folder, environments.python(version), "-m", "pytest", file, *options, SHOP_STORE=url, **variables)
+    run(folder, environments.python(version, packages), "-m", "pytest", file, *options, SHOP_STORE=url, **variables)
 
 
 @pytest.mark.parametrize("version", [only_full("5.5"), "5.7"])

@@ -2,6 +2,7 @@
 
 import pytest
 
+from celery_backend.environments import PACKAGES, QUICK
 from celery_backend.test_applications import run_tests
 from support.stores import only_full, ready_url
 
@@ -12,15 +13,15 @@ COMMANDS = "follow_a_move or test_commands or workers_flags or no_process_can_im
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    ("version", "selected"),
+    ("version", "selected", "packages"),
     [
-        ("5.7", f"not ({COMMANDS})"),
-        pytest.param("5.7", COMMANDS, marks=pytest.mark.slow),
-        only_full("5.6", f"not ({COMMANDS})"),
-        only_full("5.5", ""),
+        ("5.7", f"not ({COMMANDS})", QUICK),
+        pytest.param("5.7", COMMANDS, PACKAGES, marks=pytest.mark.slow),
+        only_full("5.6", f"not ({COMMANDS})", PACKAGES),
+        only_full("5.5", "", PACKAGES),
     ],
     ids=["one worker", "commands", "5.6", "5.5"],
 )
-def test_an_application_keeps_its_meaning(version, selected, request, tmp_path):
+def test_an_application_keeps_its_meaning(version, selected, packages, request, tmp_path):
     with ready_url(STORES[version], request, tmp_path) as url:
-        run_tests(version, "behaviour.py", url, tmp_path, "-k", selected)
+        run_tests(version, "behaviour.py", url, tmp_path, "-k", selected, packages=packages)

@@ -8,6 +8,10 @@ from opentelemetry.sdk.trace import TracerProvider
 from sentry_sdk.integrations.celery import CeleryIntegration
 from shop import app, note
 
+from rota.celery import mailbox
+
+mailbox.POLL_INTERVAL = 0.05  # each `inspect` call of the tests waits for a poll
+
 
 class Notes(sentry_sdk.transport.Transport):
     def capture_envelope(self, envelope):
