@@ -11,6 +11,8 @@ from typing import Any
 from rota.stores.redis.client import Client
 from rota.stores.redis.script_loader import command
 
+_SCAN_STEP = 1_000
+
 
 class RedisKeyValues:
     def __init__(self, client: Client) -> None:
@@ -47,7 +49,7 @@ class RedisKeyValues:
         connections, cursor = self._client.connections, b"0"
         with closing(connections.connect()) as connection, connections.errors:
             while True:
-                reply: Any = connection.request(command(b"SCAN", cursor, b"MATCH", pattern, b"COUNT", b"1000"))
+                reply: Any = connection.request(command(b"SCAN", cursor, b"MATCH", pattern, b"COUNT", b"%d" % _SCAN_STEP))
                 if connections.cluster is not None:
                     connections.cluster.confirm(connection)
                 cursor, keys = reply

@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+_PAGE = 500
+"""Keys read per query."""
 _SWEEP_INTERVAL = 60.0
 """Seconds between a process's deletions of expired rows."""
 _UPSERT = (
@@ -24,8 +26,8 @@ class SqlKeyValues:
 
     def get(self, keys: Sequence[str]) -> list[bytes | None]:
         found: dict[str, bytes] = {}
-        for start in range(0, len(keys), 500):
-            chunk = keys[start : start + 500]
+        for start in range(0, len(keys), _PAGE):
+            chunk = keys[start : start + _PAGE]
             query = f"select key, value from rota_celery where key in ({','.join('?' * len(chunk))}) and expires > ?"  # noqa: S608
             found.update(self._run(query, *chunk, time.time()))
         return [found.get(key) for key in keys]
@@ -52,8 +54,8 @@ class SqlKeyValues:
 
     def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
         last = ""
-        query = "select key, value, count, expires from rota_celery where key > ? and expires > ? order by key limit 500"
-        while rows := self._run(query, last, now := time.time()):
+        query = "select key, value, count, expires from rota_celery where key > ? and expires > ? order by key limit ?"
+        while rows := self._run(query, last, now := time.time(), _PAGE):
             last = rows[-1][0]
             for key, value, count, expires in rows:
                 yield key, value if count is None else b"%d" % count, None if math.isinf(expires) else expires - now

@@ -214,3 +214,7 @@ having sum(jobs) <> 0
 -- name: set_arguments
 -- Replace the arguments of a job that did not succeed, unless someone else has changed them.
 update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
+
+-- fragment: kept_attempts
+-- Snoozes and releases before this many latest attempts are deleted.
+100

@@ -15,6 +15,9 @@ from pg_class as c
 join pg_namespace as n on n.oid = c.relnamespace
 where n.nspname = :schema and c.relname = :table and has_schema_privilege(n.oid, 'usage')
 
+-- fragment: max_lock_suspects
+1000
+
 -- name: locked_jobs
 -- The waiting jobs with a key that another transaction has locked. Only a row that was locked at some time has an `xmax`, so
 -- the test takes no lock on the others.
@@ -23,7 +26,7 @@ with suspects as materialized (
     from rota_jobs
     where key is not null and worker is null and xmax::text <> '0' and (:job_id is null or id = :job_id)
     order by due
-    limit 1000
+    limit {max_lock_suspects}
 ), free as materialized (
     select id from rota_jobs where id = any(array(select id from suspects)) for update skip locked
 )

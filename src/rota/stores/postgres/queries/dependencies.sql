@@ -73,11 +73,14 @@ update rota_links set stage = :stage where ctid = any(:rowids::tid[])
 -- Count links of these jobs: the number by id.
 update rota_jobs set waits = waits - (:entries ->> (id::text))::integer where id in :ids
 
+-- fragment: max_sequence_locks
+100
+
 -- name: lock_sequences
 -- Keep other transactions from adding to these sequences until this one ends, and return the isolation level. Many sequences
 -- take one lock on all, since the server has room for only a few thousand locks.
 select current_setting('transaction_isolation'),
-       case when cardinality(:names) > 100 then pg_advisory_xact_lock(hashtext('rota sequences'), scope)::text
+       case when cardinality(:names) > {max_sequence_locks} then pg_advisory_xact_lock(hashtext('rota sequences'), scope)::text
             else pg_advisory_xact_lock_shared(hashtext('rota sequences'), scope)::text || (
                 select count(pg_advisory_xact_lock(key))
                 from (select distinct hashtextextended(name, scope) as key from unnest(:names) as name order by 1) as sorted

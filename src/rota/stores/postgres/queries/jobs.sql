@@ -315,8 +315,8 @@ with owned as materialized (
     from owned
 ), forgotten as (
     delete from rota_attempts as a
-    where job = any(array(select id from owned where claim > 100)) and outcome in ('snoozed', 'released')
-      and claim <= ((:ends -> (job::text)) ->> {end.claim})::integer - 100
+    where job = any(array(select id from owned where claim > {kept_attempts})) and outcome in ('snoozed', 'released')
+      and claim <= ((:ends -> (job::text)) ->> {end.claim})::integer - {kept_attempts}
 )
 select id from owned
 
@@ -435,6 +435,9 @@ where l.locktype = 'advisory' and l.granted and l.objsubid = 2
   and l.database = (select oid from pg_database where datname = current_database())
   and l.classid = (hashtext('rota')::bigint & 4294967295)::oid and l.objid = (hashtext(:schema)::bigint & 4294967295)::oid
 
+-- fragment: max_lock_holders
+3
+
 -- name: table_lock_holders
 -- Other sessions that have a lock on a table, oldest transaction first.
 select a.pid, a.usename, coalesce(nullif(a.application_name, ''), a.backend_type), host(a.client_addr), a.state,
@@ -443,7 +446,7 @@ from (select distinct pid from pg_locks where relation = to_regclass(:table) and
 left join pg_stat_activity as a on a.pid = l.pid
 where l.pid is distinct from pg_backend_pid()
 order by a.xact_start
-limit 3
+limit {max_lock_holders}
 
 -- name: set_lock_timeout
 -- Limit this transaction's lock waits. While it waits for a table lock, all later users of the table wait too.

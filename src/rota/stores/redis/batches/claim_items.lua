@@ -2,6 +2,8 @@
 -- Claim the items of an `ItemClaim`: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes, spared], where
 -- the group is [id, size, wait]. Returns the jobs.
 
+local ITEM_PAGE, MAX_PASSED_ITEMS = 1000, 1000
+
 local worker, terms, own, queue, names, attempts, limit, bytes_left, spared = unpack(input, 2, 10)
 local group, size, wait = unpack(terms)
 local key, claimed, template = items_key(group, attempts), {}, claim_template(worker)
@@ -14,9 +16,9 @@ if call('HEXISTS', WORKERS, worker) == 0 or #unpaused(names) < #names then limit
 
 -- Items that must stay are passed over, up to a bound.
 local ids, passed = {true}, 0
-while #claimed < limit and bytes_left > 0 and #ids > 0 and passed < 1000 do
+while #claimed < limit and bytes_left > 0 and #ids > 0 and passed < MAX_PASSED_ITEMS do
   flush()
-  ids = call('ZRANGEBYSCORE', key, '-inf', now + wait, 'LIMIT', passed, math.min(limit - #claimed + passed, 1000))
+  ids = call('ZRANGEBYSCORE', key, '-inf', now + wait, 'LIMIT', passed, math.min(limit - #claimed + passed, ITEM_PAGE))
   fetch(ids)
   for _, id in ipairs(ids) do
     if #claimed == limit or bytes_left <= 0 then break end

@@ -30,6 +30,6 @@ for _, id in ipairs(ids) do
   end
   reply[#reply + 1] = record(before, job and job[STATE] or nil)
 end
-Settle.arm_reopened_links(1000)
-if last and call('EXISTS', LINK_WORK) == 1 then Settle.run(1000) end
+Settle.arm_reopened_links(SETTLE_BATCH)
+if last and call('EXISTS', LINK_WORK) == 1 then Settle.run(SETTLE_BATCH) end
 return done(list(reply))

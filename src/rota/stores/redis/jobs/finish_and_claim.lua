@@ -46,8 +46,8 @@ end
 local function finish_plain()
   local ids, claims, tooks, results = unpack(succeeded)
   local score, job_prefix, ended_at, moved, released = string.format('%.0f', now), job_key(''), pack(now), {}, {}
-  for first = 1, #ids, 1000 do
-    local last = math.min(first + 999, #ids)
+  for first = 1, #ids, UNPACK_BATCH do
+    local last = math.min(first + UNPACK_BATCH - 1, #ids)
     local awaited = Links.is_anything_awaited() and call('HMGET', AWAITED, unpack(ids, first, last))
     local found, finished, jobs, scored, total = call('HMGET', running, unpack(ids, first, last)), {}, {}, {}, 0
     for number = first, last do

@@ -19,6 +19,7 @@ if input[13] then queues = unpaused(queues) end
 local skip, by_key, by_queue = input[14], input[15], input[16]
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
+local MAX_SWEEPS, SWEEP_STEP = 10, 500 -- for the ids of deleted jobs in a waitlist
 
 local factors, requested = {}, {}
 for _, each in ipairs(boosts) do factors[Partitions.name(each)] = each[3] end
@@ -197,9 +198,9 @@ local all = {}
 for number = 1, by_queue and #queues or 1 do
   local from = by_queue and {queues[number]} or queues
   local jobs, missing = first_queued(from, limit)
-  for _ = 1, 10 do
+  for _ = 1, MAX_SWEEPS do
     if not missing then break end
-    first_queued(from, math.max(limit, 500)) -- more deleted jobs are probably nearby
+    first_queued(from, math.max(limit, SWEEP_STEP)) -- more deleted jobs are probably nearby
     jobs, missing = first_queued(from, limit)
   end
   for _, job in ipairs(jobs) do all[#all + 1] = job end

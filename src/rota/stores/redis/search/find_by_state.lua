@@ -7,6 +7,8 @@
 -- whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key and worker; and the number of ids in
 -- the indexes.
 
+local FETCH_BATCH = 100
+
 local filter, before, limit, max_ids, groups, max_bytes, preview_bytes = unpack(input, 2, 8)
 local states, queue, task, _, worker = unpack(filter, 1, 5)
 local matched, size, requested = 0, 0, {}
@@ -73,8 +75,8 @@ end
 
 table.sort(ids, function(one, other) return one > other end)
 local found, reply, bytes = matching(filter), {}, 0
-for first = 1, #ids, 100 do
-  local batch = {unpack(ids, first, math.min(first + 99, #ids))}
+for first = 1, #ids, FETCH_BATCH do
+  local batch = {unpack(ids, first, math.min(first + FETCH_BATCH - 1, #ids))}
   fetch(batch)
   for _, id in ipairs(batch) do
     if #reply == limit or bytes > max_bytes then break end

@@ -3,10 +3,12 @@
 -- "HSCAN" for hashes, else "ZSCAN". The scan continues in key number `at` from `cursor`. Returns the next key number (nil at
 -- the end), the next cursor, and the matching ids between `floor` and `before`, either of which may be nil.
 
+local SCAN_STEP = 500
+
 local filter, kind, keys, at, cursor, before, floor = unpack(input, 2, 8)
 local scanned_count, ids = 0, {}
 repeat
-  local scanned = call(kind, base .. ':' .. keys[at], cursor, 'COUNT', 500)
+  local scanned = call(kind, base .. ':' .. keys[at], cursor, 'COUNT', SCAN_STEP)
   local members = scanned[2]
   for number = 1, #members, 2 do
     local id = members[number]
@@ -14,7 +16,7 @@ repeat
   end
   scanned_count, cursor = scanned_count + #members / 2 + 1, scanned[1]
   if cursor == '0' then at = at + 1 end
-until scanned_count >= 500 or at > #keys
+until scanned_count >= SCAN_STEP or at > #keys
 
 local found = ids
 if filter[2] or filter[3] or filter[5] then

@@ -3,6 +3,8 @@
 -- `scan` does. Each pattern is [Lua pattern, whether it is plain text]. Returns how many ids it has taken, how many of them it
 -- has examined, the last of those, and the ones that may match. It stops early after large texts.
 
+local MAX_TEXT_BYTES = 500000
+
 local filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped = unpack(input, 2, 8)
 if oldest_first and not ids then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
 ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
@@ -34,6 +36,6 @@ for at, id in ipairs(ids) do
     bytes = bytes + #text
   end
   examined = at
-  if bytes > 500000 then break end
+  if bytes > MAX_TEXT_BYTES then break end
 end
 return done(record(#ids, examined, ids[examined], found))

@@ -15,6 +15,6 @@ if job and allowed and before ~= 'running' then
   job = load(id)
 end
 local reply = record(before, job and job[STATE] or nil)
-Settle.arm_reopened_links(1000)
-if call('EXISTS', LINK_WORK) == 1 then Settle.run(1000) end
+Settle.arm_reopened_links(SETTLE_BATCH)
+if call('EXISTS', LINK_WORK) == 1 then Settle.run(SETTLE_BATCH) end
 return done(reply)

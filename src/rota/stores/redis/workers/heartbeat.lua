@@ -5,9 +5,10 @@
 
 -- A worker that was shut out has no row to read its lease from, and needs one while it finishes its jobs.
 local OUTDATED_LEASE = 60000000
+local WORKER_SAMPLE = 10
 
 local worker, reports, supports = unpack(input, 2, 4)
-shut_out_earlier_releases(call('HRANDFIELD', WORKERS, 10))
+shut_out_earlier_releases(call('HRANDFIELD', WORKERS, WORKER_SAMPLE))
 local needs = tonumber(call('HGET', VERSION, 'needs'))
 local row = call('HGET', WORKERS, worker)
 local lost, cancelled = {}, {}

@@ -6,6 +6,7 @@ local limit = input[2]
 local lost, released = {}, 0
 
 local SUSPECT_AFTER, SPARED_UNTIL = 2, 8 -- see rules/retry/crashes.py
+local WORKER_BATCH = 1000 -- expired workers examined per call
 
 -- An older process resets the attempts without the losses.
 local function counted_losses(job) return math.min(job[LOSSES] or 0, job[CLAIM] - job[EXCUSED] - 1) end
@@ -49,7 +50,7 @@ local function rescue(worker, name, records_starts, id, alone)
   lost[#lost + 1] = record(id, job[TASK], job[QUEUE], attempt, worker, job[STATE], name)
 end
 
-for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, 1000)) do
+for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, WORKER_BATCH)) do
   if #lost + released >= limit then break end
   local row = call('HGET', WORKERS, worker)
   local name = row and cmsgpack.unpack(row)[NAME] or ''

@@ -4,6 +4,9 @@
 -- The queues that have queued jobs.
 {queued_queues}
 
+-- fragment: max_waiting_partitions
+300
+
 -- name: waiting_queues
 -- The same, and the queues with held jobs in the partitions that are rechecked next: [name, whether held].
 select name, false from ({queued_queues}) as queued
@@ -12,7 +15,7 @@ select queue, true from (
     with recursive hop (name, key, queue) as (
         select name, key,
                (select queue from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key order by queue limit 1)
-        from (select name, key from rota_rooms where look_at is not null order by look_at limit 300) as r
+        from (select name, key from rota_rooms where look_at is not null order by look_at limit {max_waiting_partitions}) as r
         union all
         select name, key,
                (select queue

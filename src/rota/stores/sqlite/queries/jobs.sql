@@ -203,7 +203,8 @@ from {current_claims};
 delete from rota_attempts
 where (job, claim) in (
     select a.job, a.claim
-    from (select j.id, j.claim - 100 as until from {current_claims} and j.claim > 100) as old cross join rota_attempts as a
+    from (select j.id, j.claim - {kept_attempts} as until from {current_claims} and j.claim > {kept_attempts}) as old
+    cross join rota_attempts as a
     where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
 );
 {insert_finished} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'

@@ -1,5 +1,7 @@
 -- Starting a full batch before its wait is over.
 
+local LONGEST_SLACK = 500000
+
 local Batches = {waits = {}} -- by context, the waits that were read
 
 -- Return the key that names the item which was queued early, until it has collected its call.
@@ -10,7 +12,7 @@ function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
 -- A requeued item is delayed by its `Completion.slack`. The bound ignores a time that an earlier release has not cleared.
 function Batches.wait_of(id, job)
   local slack = job[BATCH] and job[CLAIM] > 0 and job[NOT_BEFORE] and job[DUE] - job[NOT_BEFORE]
-  if slack and slack > 0 and slack <= 500000 then return slack end
+  if slack and slack > 0 and slack <= LONGEST_SLACK then return slack end
   local context = job[BATCH] and job[CLAIM] == 0 and text_of(id, job, CONTEXT)
   if not context then return 0 end
   Batches.waits[context] = Batches.waits[context] or tonumber(context:match('^{"rota%.batch":%["%x+",%d+,(%d+)') or 0)

@@ -112,6 +112,9 @@ function Links.allow_sharing()
   return true
 end
 
+-- The most links that the script which ends their parents also counts.
+local MAX_SUCCEEDED_LINKS = 100
+
 -- The bytes that the copies of one result may take, unless there are only two.
 local MAX_COPIED = 262144
 
@@ -134,10 +137,12 @@ end
 -- Whether the jobs of this script may have followers (nil if unread). They have none if the store has never had links.
 local may_be_followed
 
+local MAX_SUCCESSORS = 10
+
 -- Return whether a job has followers besides its successors in a sequence. Many successors are taken for followers.
 function Links.has_followers(id)
-  for number, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, 9)) do
-    if number == 10 or member:sub(33) ~= Links.field('', 0) then return true end
+  for number, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, MAX_SUCCESSORS - 1)) do
+    if number == MAX_SUCCESSORS or member:sub(33) ~= Links.field('', 0) then return true end
   end
   return false
 end
@@ -248,7 +253,7 @@ function Links.end_all(parent, outcome, result, reason)
     if link and not link[OUTCOME] then
       Links.set_outcome(id, field, link, outcome, result, reason)
       Links.add_work(COUNT, id, field)
-      if outcome == 'succeeded' and #succeeded_links < 100 and field ~= Links.field('', 0) then
+      if outcome == 'succeeded' and #succeeded_links < MAX_SUCCEEDED_LINKS and field ~= Links.field('', 0) then
         succeeded_links[#succeeded_links + 1] = {id, field}
       end
     end

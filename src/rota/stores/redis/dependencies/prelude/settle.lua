@@ -1,5 +1,7 @@
 -- Counting the links whose parents have ended, which releases or cancels their jobs.
 
+local SETTLE_BATCH = 1000 -- links that an operator's change settles itself; `promote` settles the rest
+
 local Settle = {}
 
 -- The same as `rota.rules.dependencies.cancel_reason`.

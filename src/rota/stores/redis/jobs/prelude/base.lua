@@ -93,10 +93,13 @@ local function list(packed)
   return array(#packed) .. table.concat(packed)
 end
 
--- Call a command with many members, in batches that fit on Lua's stack.
+-- The values that are unpacked at once. They must fit on Lua's stack, and the number is even so that pairs stay together.
+local UNPACK_BATCH = 1000
+
+-- Call a command with many members, in batches.
 local function call_batched(command, key, members)
-  for at = 1, #members, 1000 do
-    call(command, key, unpack(members, at, math.min(at + 999, #members)))
+  for at = 1, #members, UNPACK_BATCH do
+    call(command, key, unpack(members, at, math.min(at + UNPACK_BATCH - 1, #members)))
   end
 end
 

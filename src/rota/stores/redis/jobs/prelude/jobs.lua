@@ -1,5 +1,7 @@
 -- Loading, saving and indexing jobs, and their state transitions.
 
+local KEPT_ATTEMPTS = 100 -- snoozes and releases before this many latest attempts are deleted
+
 -- Return a job and its packed form; nil if it does not exist.
 local function load(id)
   local packed = job_cache[id]
@@ -240,11 +242,12 @@ end
 local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
   if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
-  if call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace)) > 100 then
-    local ended = cmsgpack.unpack(call('LRANGE', attempts_key(id), -101, -101)[1])[5]
+  local total = call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace))
+  if total > KEPT_ATTEMPTS then
+    local ended = cmsgpack.unpack(call('LRANGE', attempts_key(id), -KEPT_ATTEMPTS - 1, -KEPT_ATTEMPTS - 1)[1])[5]
     if ended == 'snoozed' or ended == 'released' then -- users' ACLs may lack the commands that remove from a list
       local records = call('LRANGE', attempts_key(id), 0, -1)
-      table.remove(records, #records - 100)
+      table.remove(records, #records - KEPT_ATTEMPTS)
       call('DEL', attempts_key(id))
       call_batched('RPUSH', attempts_key(id), records)
     end

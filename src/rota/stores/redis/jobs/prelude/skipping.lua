@@ -1,5 +1,8 @@
 -- Claims that leave some tasks to other workers.
 
+local SKIP_STEP, MAX_SKIP_STEP = 20, 1000 -- the extra jobs in the first step of a scan, and the jobs in its largest
+local MAX_SKIPPED, MIN_REMEMBERED, REMEMBER_FOR = 2000, 500, 5000000
+
 local Skipping = {}
 
 -- Return the set of queues that have queued jobs of tasks other than these, which are sets by queue.
@@ -16,11 +19,10 @@ end
 -- Append the first `limit` jobs of a waitlist that are not of these tasks to `found`. One call passes a bounded number of jobs.
 -- The hash `cursors` remembers for a few seconds where a long run of skipped jobs ended, and the next call resumes there.
 function Skipping.scan(found, key, priority, tasks, limit, cursors)
-  local MAX_SKIPPED, MIN_REMEMBERED, REMEMBER_FOR = 2000, 500, 5 * 1000000
   if now - tonumber(call('HGET', cursors, 'since') or now) > REMEMBER_FOR then call('DEL', cursors) end
   local resume = call('HGET', cursors, key)
   local from = (resume and call('ZRANK', key, resume) or -1) + 1
-  local step, skipped, kept, leading, last = math.min(limit + 20, 1000), 0, 0, 0, nil
+  local step, skipped, kept, leading, last = math.min(limit + SKIP_STEP, MAX_SKIP_STEP), 0, 0, 0, nil
   repeat
     local page, ids = call('ZRANGE', key, from, from + step - 1, 'WITHSCORES'), {}
     for at = 1, #page, 2 do ids[#ids + 1] = page[at] end
@@ -35,7 +37,7 @@ function Skipping.scan(found, key, priority, tasks, limit, cursors)
       end
     end
     local ended = #ids < step
-    from, step = from + step, math.min(4 * step, 1000)
+    from, step = from + step, math.min(4 * step, MAX_SKIP_STEP)
   until ended or kept == limit or skipped >= MAX_SKIPPED
   if leading >= MAX_SKIPPED then
     call('HSET', cursors, key, last, 'since', now)

@@ -42,9 +42,9 @@ end
 
 -- Read many jobs into the cache for `load`.
 local function fetch(ids)
-  for first = 1, #ids, 1000 do
+  for first = 1, #ids, UNPACK_BATCH do
     local keys = {}
-    for at = first, math.min(first + 999, #ids) do keys[#keys + 1] = job_key(ids[at]) end
+    for at = first, math.min(first + UNPACK_BATCH - 1, #ids) do keys[#keys + 1] = job_key(ids[at]) end
     for at, packed in ipairs(call('MGET', unpack(keys))) do
       local id = ids[first + at - 1]
       if job_cache[id] == nil then job_cache[id] = packed end
@@ -71,6 +71,6 @@ local function flush()
     jobs[#jobs + 1] = job_key(id)
     jobs[#jobs + 1] = packed
   end
-  for at = 1, #jobs, 1000 do call('MSET', unpack(jobs, at, math.min(at + 999, #jobs))) end
+  for at = 1, #jobs, UNPACK_BATCH do call('MSET', unpack(jobs, at, math.min(at + UNPACK_BATCH - 1, #jobs))) end
   unsaved, adding, removing, starting, stopping, indexed = {}, {}, {}, {}, {}, {}
 end

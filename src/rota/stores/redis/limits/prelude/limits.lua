@@ -1,12 +1,16 @@
 -- Partition queries for claims under limits.
 
+local RESERVED_PERMITS = 100 -- see rules/limits/admission.py
+
+local MAX_UNKNOWN_PARTITIONS = 1000 -- partitions examined for each limit that the worker does not declare
+
 local Limits = {}
 
 -- A partition with held jobs is rechecked at least this often.
 local RECHECK_INTERVAL = 60000000
 
 -- Return how many permits prefetched jobs may use. The last hundred, or half if that is fewer, are for jobs that start at once.
-function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - 100) end
+function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
 
 -- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs].
 local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS = 2, 3, 4, 5, 6
@@ -120,7 +124,7 @@ function Limits.due_partitions(names, worker, total)
   for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
     if not known_names[name] then
       tasks = tasks or Limits.tasks_of(worker)
-      collect(name, 1000, function(partition) return Limits.holds_any(partition, tasks) end)
+      collect(name, MAX_UNKNOWN_PARTITIONS, function(partition) return Limits.holds_any(partition, tasks) end)
     end
   end
   table.sort(found, function(one, other) return one[1] < other[1] or (one[1] == other[1] and one[2] < other[2]) end)

@@ -1,9 +1,11 @@
 -- Choosing waiting jobs in turn; see `turns.lua`.
 
+local MAX_PASSED_TURNS = 1000
+
 -- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `skipped` is a set of tasks.
 local function band_in_turn(band, oldest, skipped, jobs)
   local key, wanted, chosen, taken = Turns.key(band), #oldest, {}, {}
-  local budget = 1000 + wanted -- how many entries may be passed over
+  local budget = MAX_PASSED_TURNS + wanted -- how many entries may be passed over
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
     if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
