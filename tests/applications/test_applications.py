@@ -13,6 +13,7 @@ from applications.plans import Plan, draw, shrink
 from applications.world import World
 from rota import Rota
 from rota.testing import emptied, fresh_store
+from support.tiny_sizes import tiny_sizes
 
 
 def played(plan: Plan, url: str | None) -> World:
@@ -70,3 +71,12 @@ def test_promises_hold(seeds: range) -> None:
 @pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=40))
 def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
     check(seeds, store_url)
+
+
+@pytest.mark.all_stores(quick=True)
+@pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
+@pytest.mark.parametrize("seeds", blocks(2, quick=2, slow=2, full=10))
+def test_promises_hold_with_tiny_sizes(store_url: str, seeds: range) -> None:
+    """`check` plays each seed on SQLite too."""
+    with tiny_sizes("counts"):
+        check(seeds, store_url)

@@ -1,8 +1,11 @@
 """Every store keeps the contract. The fixture `store` brings them one by one."""
 
+from collections.abc import Iterator
+
 import pytest
 
 from rota.testing.contract import StoreContract
+from support.tiny_sizes import tiny_sizes
 
 QUICK_ON_POSTGRES = (
     *("batches", "channels", "claims", "fences", "guards", "inserts", "keys.unique", "leases", "lifetime", "logs"),
@@ -34,24 +37,85 @@ SLOW = (
 )
 IN_MEMORY = ("lifetime", "races", "limits.races", "wakeups")
 """The contract's modules in which `memory://` differs from a SQLite file."""
+READS = ("search", "queries", "stats")
+"""The modules of which every case runs with tiny sizes. Of the other tests, the first case does."""
+BOUNDED_BY_BYTES = (*READS, "inserts", "transfer.jobs", "dependencies.links", "pausing", "outcomes")
+"""The modules that also run with tiny bounds on bytes."""
+ONE_BATCH = (
+    "test_a_claim_without_reservations_waits_for_the_reserved_starts",
+    "test_a_dump_goes_on_behind_any_id",
+    "test_a_missed_start_is_reserved_anew_after_all_others",
+    "test_an_items_wait_begins_when_its_parents_have_ended_and_does_not_make_it_expire",
+    "test_jobs_whose_waiting_keys_others_have_by_now_keep_nothing_from_being_promoted",
+    "test_key_with_dear_jobs_gets_its_turns",
+    "test_more_rooms_than_jobs_may_be_deleted_are_pruned_at_once",
+    "test_override_rescales_a_debt_and_keeps_the_burst",
+    "test_promotion_does_not_change_when_a_job_was_due",
+    "test_reaping_takes_no_more_than_its_limit_and_comes_back_for_the_rest",
+    "test_rescue_fails_a_last_attempt_only_if_it_started",
+    "test_reserved_starts_follow_the_costs",
+    "test_start_times_are_reserved_at_the_rate_of_the_key",
+    "test_starts_are_exported_and_imported",
+    "test_successive_claims_leave_no_gap_and_idle_time_earns_no_burst",
+    "test_waiting_jobs_above_version_1_are_counted",
+)
+"""The tests that expect one call to do more than a tiny batch holds."""
+LARGE = (
+    *SLOW,
+    *("extremes", "races", "limits.races"),
+    "test_a_job_behind_many_skipped_ones_is_claimed",
+    "test_a_worker_that_joins_without_the_limit_takes_what_it_held",
+    "test_an_iterator_is_read_to_its_end_and_keeps_its_order",
+    "test_fan_out_and_fan_in_beyond_one_batch",
+    "test_heavy_jobs_come_fewer_at_a_time",
+    "test_pruning_deletes_the_expired_keys_and_no_others",
+    "test_step_with_a_thousand_children_that_is_saved_again_adds_none",
+)
+"""The modules and tests whose many jobs would take too long in tiny batches."""
 
-_first_cases: dict[tuple[str, str], str] = {}
+_first_cases: dict[tuple[type, str, str], str] = {}
 
 
-def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator]:
-    """The contract ships with Rota, and so cannot carry the markers of this project's tiers."""
+def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator] | None:
+    """The contract ships with Rota, and so cannot carry the markers of this project's tiers.
+
+    A case that is quick with tiny sizes has its real sizes in the slow tier.
+    """
     names = {item.function.__module__.removeprefix("rota.testing.contract."), item.originalname}
     store = item.callspec.params["store_url"] if hasattr(item, "callspec") else "sqlite"
-    is_first = _first_cases.setdefault((item.originalname, store), item.name) == item.name
+    is_first = _first_cases.setdefault((item.cls, item.originalname, store), item.name) == item.name
     if store == "postgres":
         is_quick = not names.isdisjoint(QUICK_ON_POSTGRES if is_first else ALL_CASES)
     elif store == "memory":
         is_quick = names.isdisjoint(("races", "limits.races"))
     else:
         is_quick = is_first or names.isdisjoint(FIRST_CASE)
+    runs_tiny = (is_first or not names.isdisjoint(READS)) and store != "memory" and names.isdisjoint(ONE_BATCH + LARGE)
+    if item.cls is TestStores:
+        is_quick = is_quick and not runs_tiny
+    elif not runs_tiny or (item.cls is TestTinyBytes and names.isdisjoint(BOUNDED_BY_BYTES)):
+        return None
     stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))
-    return [stores] if is_quick and names.isdisjoint(SLOW) else [stores, pytest.mark.slow]
+    if is_quick and names.isdisjoint(SLOW):
+        return [stores]
+    return [stores, pytest.mark.slow if item.cls is TestStores else pytest.mark.full]
+
+
+@pytest.fixture(scope="class")
+def tiny(request: pytest.FixtureRequest) -> Iterator[None]:
+    with tiny_sizes(request.cls.profile):
+        yield
 
 
 class TestStores(StoreContract):
     pass
+
+
+@pytest.mark.usefixtures("tiny")
+class TestTinyCounts(StoreContract):
+    profile = "counts"
+
+
+@pytest.mark.usefixtures("tiny")
+class TestTinyBytes(StoreContract):
+    profile = "bytes"

@@ -64,7 +64,9 @@ def _tier(item: pytest.Item, every_store: bool) -> str | None:
     """Return the first tier that runs a case, or `None` if it only repeats its test on a store that does not matter."""
     case, fixtures = getattr(item, "callspec", None), getattr(item, "fixturenames", ())
     words = {value for value in case.params.values() if isinstance(value, str)} if case else set()
-    markers = [*item.iter_markers(), *(each.mark for each in _implied_markers(item))]
+    if (implied := _implied_markers(item)) is None:
+        return None
+    markers = [*item.iter_markers(), *(each.mark for each in implied)]
     stores = [marker.kwargs for marker in markers if marker.name == "all_stores"]
     named = {marker.name for marker in markers if _applies(marker, case and case.id)}
     if _FETCHING_FIXTURES.intersection(fixtures) or words.intersection(VERSIONS) - {NEWEST}:
@@ -85,7 +87,8 @@ def _applies(marker: pytest.Mark, case: str | None) -> bool:
     return "other_store" not in marker.kwargs
 
 
-def _implied_markers(item: pytest.Item) -> list[pytest.MarkDecorator]:
+def _implied_markers(item: pytest.Item) -> list[pytest.MarkDecorator] | None:
+    """A module's `case_marks` returns `None` for a case that no tier runs."""
     if (case_marks := getattr(getattr(item, "module", None), "case_marks", None)) is not None:
         return case_marks(item)
     is_about_stores = item.nodeid.startswith(("tests/released/", "tests/stores/"))

@@ -36,6 +36,7 @@ class ExpiringValues:
             values.set(key, value, None)
         keys = [str(number) for number in range(1_001)]
         assert values.get(keys) == [stored.get(key) for key in keys]
+        assert {key: value for key, value, _ in values.dump()} == stored
 
     def test_one_of_concurrent_calls_adds_a_value(self, store: Store) -> None:
         values = having(store, "key_values").key_values()

@@ -40,6 +40,14 @@ class HeldJobs:
         change(store, Transition.CANCEL, held[0].id)
         assert sorted(store.waiting_queues()[1]) == ["b", "c"]
 
+    def test_held_jobs_take_every_permit_that_is_freed_at_once(self, store: Store) -> None:
+        worker = join_worker(store)
+        limits = mail(concurrency=Limit(7, key=lambda tenant: tenant, name="tenants"))
+        jobs = [job(arguments={"tenant": tenant}) for _ in range(15) for tenant in range(3)]
+        put(store, *jobs)
+        succeed(store, worker, *admit_all(store, worker, limits))
+        assert sorted(ids(admit_all(store, worker, limits))) == ids(jobs[21:42])
+
     def test_held_jobs_are_told_with_what_holds_them(self, store: Store) -> None:
         worker = join_worker(store)
         limits = mail(concurrency=Limit(1, key=lambda tenant: tenant, name="tenants"))

@@ -9,7 +9,7 @@ from rota.model.workflows import AFTER, NEVER
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.dependencies.helpers import after, parked, run_all
 from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, having, join, queued, running, state
-from rota.testing.contract.transfer.jobs import exported, load
+from rota.testing.contract.transfer.jobs import dumped, exported, load
 
 
 def _with_transfer(store: Store) -> ExtendedStore:
@@ -19,13 +19,13 @@ def _with_transfer(store: Store) -> ExtendedStore:
 
 def reload(store: Store) -> None:
     """Export everything, empty the store, and import the jobs one by one, followers before their parents."""
-    jobs = store.dump(None, 100)
+    jobs = dumped(store)
     for move in (Transition.CANCEL, Transition.DELETE):
         store.change(move, [each.job.id for each in jobs], NOW)
-    assert store.dump(None, 100) == []
+    assert dumped(store) == []
     for each in reversed(jobs):
         assert load(store, each) == 1
-    assert store.dump(None, 100) == jobs
+    assert dumped(store) == jobs
 
 
 class WorkflowTransfers:
