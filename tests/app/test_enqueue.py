@@ -89,21 +89,6 @@ def test_an_unknown_task_sent_by_name_has_the_usual_defaults(app: Rota) -> None:
     assert (row.queue, row.priority, row.max_attempts) == ("default", 0, 5)
 
 
-def test_a_task_sent_by_name_has_the_defaults_that_another_app_declared(store_url: str) -> None:
-    with Rota(store_url) as here, Rota(store_url) as there:
-        if store_url == "memory://":  # each app on memory has a store of its own
-            there._lazy_store._store = here.store.twin()  # type: ignore[attr-defined]
-
-        @there.task(name="ship", queue="goods", priority=7, max_attempts=2)
-        def ship(order: int) -> None: ...
-
-        there.declare()
-        row = here.send("ship", 1).row
-        assert (row.queue, row.priority, row.max_attempts) == ("goods", 7, 2)
-        changed = here.named("ship").using(queue="fast").enqueue(1).row
-        assert (changed.queue, changed.priority, changed.max_attempts) == ("fast", 7, 2)
-
-
 def test_a_declaration_made_later_is_seen_by_the_next_job(app: Rota) -> None:
     assert app.send("ship").queue == "default"
     asyncio.run(_declare_elsewhere(app))

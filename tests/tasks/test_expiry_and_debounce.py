@@ -106,15 +106,6 @@ def test_a_claimed_job_that_expires_before_its_turn_does_not_start(shop: Shop) -
     assert shop.ran == []
 
 
-@ONE_STORE
-def test_a_process_without_the_code_uses_the_declared_expires(shop: Shop, store_url: str, clock: Clock) -> None:
-    shop.app.task(name="code", expires=60)(lambda: None)
-    shop.app.declare()
-    with Rota(store_url, clock=clock) as other:
-        row = other.send("code").row
-    assert row.expires_at == row.created_at + 60 * SECOND
-
-
 def test_a_job_whose_worker_is_lost_after_the_start_runs_again(shop: Shop, clock: Clock) -> None:
     attempts: list[int] = []
     go = threading.Event()

@@ -1,61 +1,36 @@
-"""Everything that takes or describes enqueue options has all those of `using`."""
+"""Everything that takes or describes enqueue options has all those of `using`, and every route stores the same job."""
 
 import inspect
 import re
-from datetime import UTC, datetime
+import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
-from rota import Rota
-from rota.cli.commands.send import send
-from rota.django.task_class import RotaTask
+from rota import Rota, TaskDefaults
 from rota.http import option_schemas
 from rota.http.access import OPTIONS
 from rota.http.enqueue import CallOptions
 from rota.tasks.task import CALL_OPTIONS
 from rota.testing import assert_enqueued
+from support import warm
+from tasks.routes.checks import jobs_of_enqueue, wrong_cells, wrong_transactions
+from tasks.routes.senders import JOINING_ROUTES, ROUTES, SQL, Site
+from tasks.routes.table import DECLARED, DEFAULTS, EXAMPLES, PARENT
 
 DOCS = Path(__file__).parents[2] / "docs"
-DJANGOS_OWN = {"queue": "queue_name", "delay": "run_after", "run_at": "run_after"}
-PARENT = object()
-EXAMPLES = {
-    "queue": {"queue": "mail"},
-    "priority": {"priority": 3},
-    "delay": {"delay": 60},
-    "run_at": {"run_at": datetime(2099, 1, 1, tzinfo=UTC)},
-    "key": {"key": "k"},
-    "key_until": {"key_until": "started"},
-    "max_attempts": {"max_attempts": 2},
-    "expires": {"expires": 60},
-    "replace": {"replace": True, "key": "k"},
-    "max_delay": {"max_delay": 60, "replace": True, "key": "k"},
-    "after": {"after": PARENT},
-    "when": {"when": "ended", "after": PARENT},
-    "sequence": {"sequence": "s"},
-    "halt": {"halt": True, "sequence": "s"},
-    "timeout": {"timeout": 60},
-    "fair": {"fair": "acme"},
-    "metadata": {"metadata": {"customer": "acme"}},
-}
-"""For each option: a value that is not the default, with the options that it needs."""
 
 
-def missing(names, renamed=None):
-    return [name for name in CALL_OPTIONS if (renamed or {}).get(name, name) not in names]
+def assert_none(faults):
+    assert not faults, "\n".join(faults)
 
 
-def test_djangos_using_has_every_option():
-    assert missing(inspect.signature(RotaTask.using).parameters, DJANGOS_OWN) == []
+def missing(names):
+    return [name for name in CALL_OPTIONS if name not in names]
 
 
 def test_the_http_api_has_every_option():
     assert (missing(CallOptions.__struct_fields__), missing(OPTIONS), missing(option_schemas.OPTIONS)) == ([], [], [])
-
-
-def test_rota_send_has_every_option():
-    assert missing([parameter.name for parameter in send.params]) == []
 
 
 def test_the_table_of_options_has_every_option():
@@ -76,12 +51,46 @@ def test_the_assertions_compare_every_option(memory, name):
         assert_enqueued(other.using(**options), 1)
 
 
-def test_rota_send_makes_a_job_wait(jobs_db):
-    with Rota(f"sqlite:///{jobs_db}") as app:
-        parent = app.send("parent")
-        options = ["--after", parent.id, "--when", "ended", "--sequence", "s", "--key", "k", "--key-until", "started"]
-        result = CliRunner().invoke(send, ["task", "--url", app.url, *options])
-        job = app.get(result.stdout.strip())
-        assert (job.waiting.open, job.row.sequence, job.row.key_waiting) == (1, "s", True)
-        parent.cancel()
-        assert job.refresh().status == "queued"
+def test_the_cases_have_every_option_from_every_source():
+    assert set(EXAMPLES) == set(CALL_OPTIONS)
+    assert set(DECLARED) == set(CALL_OPTIONS) & set(inspect.signature(Rota.task).parameters)
+    assert set(DEFAULTS) == set(CALL_OPTIONS) & set(TaskDefaults.__annotations__)
+
+
+def test_enqueue_prefers_using_to_the_task_and_the_task_to_the_defaults():
+    jobs = jobs_of_enqueue(False)
+    cases = ("defaults", "task over defaults", "using over both")
+    assert [(jobs[case]["queue"], jobs[case]["max_attempts"]) for case in cases] == [("usual", 7), ("own", 8), ("default", 5)]
+    assert jobs["declared expires"]["expires_at"] == 800_000_000
+    for name in DECLARED.keys() - DEFAULTS.keys():
+        assert jobs[f"declared {name}"] == jobs[f"using {name}"] != jobs["no option"]
+
+
+def test_a_call_by_name_whose_fairness_key_cannot_be_computed_is_stored_without_one(memory):
+    memory.task(name="task", fair=lambda n: 1 // n)(lambda n: None)
+    calls = [(1,), (0,), (), (memory.send("parent").output,)]
+    assert [memory.send("task", *args).row.fair for args in calls] == ["1", None, None, None]
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+@pytest.mark.parametrize("route", ROUTES, ids=str)
+def test_a_route_stores_the_job_that_enqueue_stores(store_url, route):
+    assert_none(wrong_cells(Site, store_url, [route]))
+
+
+def test_sql_stores_the_job_that_enqueue_stores(postgres_server):
+    with postgres_server.database(tables=True) as url:
+        assert_none(wrong_cells(Site, url, [SQL]))
+        assert_none(wrong_transactions(Site, url, [SQL]))
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_a_job_follows_the_transaction_on_every_route(store_url):
+    assert_none(wrong_transactions(Site, store_url, JOINING_ROUTES))
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_djangos_routes_store_the_same_job_and_follow_the_transaction(store_url):
+    command = [sys.executable, "-m", "tasks.routes.django_site", store_url]
+    done = warm.run(command, capture_output=True, text=True, cwd=Path(__file__).parents[1])
+    assert done.returncode == 0, done.stderr

@@ -274,6 +274,15 @@ class Client:
             )
         return task.unique_key.add_to(job, *task.signature.decode(job.args))
 
+    def with_declared_fair(self, job: NewJob) -> NewJob:
+        """Add the fairness key that its task computes to a job that is sent by name, if the code is here."""
+        if (task := self.app.tasks.get(job.task)) is None or task.fair is None or job.fair is not None:
+            return job
+        try:
+            return task.fair.add_to(job, *task.signature.decode(job.args))
+        except Exception:  # noqa: BLE001  # only the worker validates a call by name, and the job can run without the key
+            return job
+
     def presumed_defaults(self, name: str) -> Options:
         """Like `defaults`, without reading the store."""
         return self._defaults.known(name) or Options()

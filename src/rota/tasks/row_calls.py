@@ -150,7 +150,12 @@ class RowCalls:
     def _job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
         if both := self._constants.keys() & kwargs.keys():
             raise ArgumentsError(f"{min(both)} is in the row and in kwargs: remove one of them")
-        return self._new_job(args, self._constants | kwargs)
+        try:
+            return self._new_job(args, self._constants | kwargs)
+        except ArgumentsError:
+            raise
+        except TypeError as error:  # a Django task's, for a value that is not JSON
+            raise ArgumentsError(str(error)) from error
 
     def _plan_for(self, columns: tuple[str, ...]) -> tuple[Record | None, list[str]]:
         """Return the record that these columns fill, if any, and the name for each column."""

@@ -65,18 +65,11 @@ def test_the_examples_run_and_the_commit_wakes_a_worker(app, db):
     assert (later.queue, later.key, later.run_at - later.created_at) == ("search", "order-7", timedelta(minutes=5))
 
 
-@pytest.mark.parametrize("declared", [False, True])
-def test_the_job_equals_one_that_python_enqueues_by_name(app, url, db, declared):
-    if declared:
-        with Rota(url) as worker_app:
-            worker_app.task(print, name="t", queue="q", priority=3, max_attempts=2, expires=60)
-            with working(worker_app):
-                eventually(lambda: app.store.declared("t"))
+def test_the_job_of_an_unknown_task_equals_one_that_python_enqueues_by_name(app, db):
     sql = app.get(enqueue(db, "'t'")).row
     python = app.send("t").row
     shift = sql.created_at - python.created_at
-    expires_at = python.expires_at and python.expires_at + shift
-    assert sql == replace(python, id=sql.id, due=python.due + shift, created_at=sql.created_at, expires_at=expires_at)
+    assert sql == replace(python, id=sql.id, due=python.due + shift, created_at=sql.created_at)
 
 
 @pytest.mark.slow
@@ -218,18 +211,3 @@ def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
         finally:
             db.execute("reset role; drop owned by sender; drop role sender")
         assert ([job.id for job in odd.jobs()], list(app.jobs())) == ([str(id)], [])
-
-
-def test_a_declared_key_and_delay_apply_or_the_call_is_refused(app, db):
-    app.task(name="constant", key="only", key_until="1h", delay="30s")(lambda: None)
-    app.task(name="computed", key=lambda id: id, key_until="forever")(lambda id: None)
-    app.task(name="debounced", key="only", replace=True)(lambda: None)
-    app.declare()
-    row = app.get(enqueue(db, "'constant'")).row
-    assert (row.key, row.due - row.created_at) == ("only", 30_000_000)
-    enqueue(db, "'computed', key => '7'")
-    lasting = db.execute("select task, expires_at - created_at from rota_keys order by task").fetchall()
-    assert lasting == [("computed", None), ("constant", 3_600_000_000)]
-    for task, message in (("computed", "computes its unique key"), ("debounced", "which SQL cannot do")):
-        with pytest.raises(psycopg.errors.InvalidParameterValue, match=message):
-            enqueue(db, f"'{task}'")

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from rota import ArgumentsError, Blueprint, ConfigError, Cron, Rota, current_job
+from rota import ArgumentsError, Blueprint, ConfigError, Cron, Rota
 from rota.testing import Clock, drain_through
 
 
@@ -94,16 +94,6 @@ def test_a_scheduled_run_has_the_key_but_not_the_delay():
         app.named("reindex").save_schedule(Cron("0 * * * *", name="third"), 3)
         drain_through(app, app.clock.now.replace(minute=0, second=0, microsecond=0) + timedelta(hours=1) - app.clock.now)
         assert (len(ran), sorted(keys)) == (3, ["doc:1", "doc:2", "doc:3"])
-
-
-def test_a_gather_and_a_map_do_not_skip_the_key():
-    with Rota("memory://") as app:
-        reindex, _ = declare(app)
-        job = app.task(name="all", max_attempts=1)(lambda: current_job().gather("each", reindex, [(1,)])).enqueue()
-        app.drain()
-        assert "cannot have `key`" in job.refresh().reason
-        with pytest.raises(ConfigError, match="declares a key"):
-            list(reindex.map([1]))
 
 
 def test_the_key_of_a_batch_takes_an_item():

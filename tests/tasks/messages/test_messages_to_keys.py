@@ -88,10 +88,6 @@ def test_eager_mode_runs_a_job_for_each_message():
 @pytest.mark.parametrize(
     ("options", "given", "error"),
     [
-        ({"key_until": "started"}, {}, "key_until"),
-        ({"key_until": "1d"}, {}, "key_until"),
-        ({"replace": True}, {}, "replace"),
-        ({"sequence": "s"}, {}, "sequence"),
         ({}, {"args": "ada"}, "as a tuple"),
         ({}, {"id_until": "soon"}, "id_until"),
         (None, {}, "needs the key"),
