@@ -42,6 +42,7 @@ READS = ("search", "queries", "stats")
 BOUNDED_BY_BYTES = (*READS, "inserts", "transfer.jobs", "dependencies.links", "pausing", "outcomes")
 """The modules that also run with tiny bounds on bytes."""
 ONE_BATCH = (
+    "test_a_call_takes_the_oldest_items_of_its_group_and_queue_whose_own_time_has_come",
     "test_a_claim_without_reservations_waits_for_the_reserved_starts",
     "test_a_dump_goes_on_behind_any_id",
     "test_a_missed_start_is_reserved_anew_after_all_others",

@@ -46,7 +46,7 @@ class HeldJobs:
         jobs = [job(arguments={"tenant": tenant}) for _ in range(15) for tenant in range(3)]
         put(store, *jobs)
         succeed(store, worker, *admit_all(store, worker, limits))
-        assert sorted(ids(admit_all(store, worker, limits))) == ids(jobs[21:42])
+        assert sorted(ids(admit_all(store, worker, limits))) == [each.id for each in jobs[21:42]]
 
     def test_held_jobs_are_told_with_what_holds_them(self, store: Store) -> None:
         worker = join_worker(store)

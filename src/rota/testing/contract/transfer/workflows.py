@@ -9,7 +9,8 @@ from rota.model.workflows import AFTER, NEVER
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.dependencies.helpers import after, parked, run_all
 from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, having, join, queued, running, state
-from rota.testing.contract.transfer.jobs import dumped, exported, load
+from rota.testing.contract.transfer.jobs import exported, load
+from rota.testing.contract.transfer.lock import dumped
 
 
 def _with_transfer(store: Store) -> ExtendedStore:
