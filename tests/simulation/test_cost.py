@@ -131,8 +131,10 @@ def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:
 def test_a_job_that_arrives_alone_costs_no_more_than_it_did() -> None:
     def scenario(site: Site) -> None:
         site.start()
-        site.kernel.sleep(2)
         task = site.producer.task(lambda number: None, name="plain")
+        task.enqueue(0)  # fills the caches, so that the count does not depend on earlier tests
+        site.kernel.sleep(2)
+        site.started.clear()
         site.calls.clear()
         with counting() as counts:
             for number in range(100):
