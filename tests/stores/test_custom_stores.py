@@ -156,7 +156,7 @@ def test_a_built_in_store_has_the_whole_extension_and_is_not_wrapped(store_url: 
     with closing(open_store(store_url)) as store:
         assert extended(store) is store
         for name in set(dir(ExtendedStore)) - set(dir(Store)):
-            if hasattr(store, name) or name not in ("try_insert", "prepare_steps"):
+            if hasattr(store, name) or name not in ("try_insert", "prepare_steps", "shield_jobs"):
                 declared = signature(getattr(ExtendedStore, name))
                 assert signature(getattr(type(store), name)).parameters == declared.parameters, name
 

@@ -23,6 +23,7 @@ from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
 from rota.execution.attempt_error import NO_ERROR, AttemptError
 from rota.execution.batches.call import BatchCall
+from rota.execution.conflicts import ConflictGuard, Shield
 from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spendable
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
@@ -118,6 +119,7 @@ class Attempt:
     """
 
     __slots__ = (
+        "_guard",
         "_lock",
         "_phase_before",
         "awaited_queue",
@@ -555,10 +557,10 @@ class Attempt:
         self.progress = progress
 
     def progress_stored(self, progress: str | None) -> None:
-        """Forget this progress, unless the task has reported again since it was read."""
+        """Forget this progress, unless the task has reported again since it was read, or a shield may have kept it out."""
         if self.call_log is not None and progress is not None:
             self.call_log.progress = progress
-        if self.progress is progress:
+        if self.progress is progress and (self.resource_scope is None or not self._guard.shield.was_up):
             self.progress = None
 
     def note_wait(self, queue: str) -> None:
@@ -658,9 +660,21 @@ class Attempt:
     def resources(self) -> ResourceScope:
         with _attempts_lock:
             if self.resource_scope is None:
-                work = Work(self, guess_for, self._before_transaction)
+                self._guard = ConflictGuard(Shield(self))
+                work = Work(self, guess_for, self._before_transaction, guard=self._guard)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
             return self.resource_scope
+
+    @property
+    def shield(self) -> Shield:
+        self.resources()
+        return self._guard.shield
+
+    def is_conflict(self, error: BaseException) -> bool:
+        """Return whether this error is a conflict after which the whole task may run again."""
+        if self.resource_scope is None:
+            return False
+        return self._guard.is_conflict(error) or (self.step_run is not None and self.step_run._run.conflict is error)
 
     def transaction_store(self) -> tuple[Store | None, Observer | None]:
         """See `rota.tasks.resources.work.Owner`."""

@@ -319,6 +319,8 @@ def _run_job(
     except KeyboardInterrupt:
         outcome = INTERRUPTED
     attempt.stop_clock()
+    if isinstance(outcome, Released) and outcome.looks and attempt.may_have_run:
+        outcome = replace(outcome, wait=0)  # a drain would end before the repeat after a conflict is due
     if attempt.progress is not None:
         config.store.beat(worker, [Report(job.id, job.claim, attempt.progress)], config.clocks.now())
     return attempt, outcome

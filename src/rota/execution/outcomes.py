@@ -17,21 +17,42 @@ from rota.model import (
     Cancelled,
     Failed,
     Outcome,
+    Released,
 )
 from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.batches import item_failure, split
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
+from rota.rules.retry.conflicts import conflict_delay
 
 log = logging.getLogger("rota")
 
 
 def conclude(attempt: Attempt, end: End) -> Outcome:
     """Apply the task's retry policy to the end of an attempt, or of the call that it leads, and return the outcome."""
-    outcome = outcome_of(attempt, end, random.random())  # noqa: S311  # for jitter, not for secrets
+    jitter = random.random()  # noqa: S311  # not for secrets
+    if isinstance(end, Raised) and (repeat := after_conflict(attempt, end.error, jitter)) is not None:
+        return repeat
+    outcome = outcome_of(attempt, end, jitter)
     if attempt.others and isinstance(end, Raised) and not isinstance(end.error, JobControl):
         return split(attempt.job, outcome, end.failure)
     return outcome
+
+
+def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Released | None:
+    """If this error is a conflict of the attempt's transaction, and its jobs may run again, end it with that outcome."""
+    job, task = attempt.job, attempt.task
+    if not attempt.is_conflict(error) or task.at_most_once or task.client.app.eager:
+        return None
+    max_attempts = min(each.job.max_attempts for each in (attempt, *attempt.others))
+    if (wait := conflict_delay(error, job.looks, max_attempts, task.policy, jitter)) is None:
+        return None
+    attempt.stop_clock()
+    if attempt.step_run is not None:
+        attempt.step_run.close()
+    reason = f"its transaction was in conflict with another: {failure_of(error).reason}"
+    log.warning("job %s (%s) runs again without using an attempt, because %s", job.id, job.task, reason)
+    return Released(reason, wait, job.looks + 1)
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:

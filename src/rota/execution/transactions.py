@@ -25,6 +25,8 @@ class JobRecord:
         attempt = self._attempt
         if attempt.step_run is not None or (attempt.task.strict_steps and attempt.may_have_steps):
             await call_blocking(attempt.steps().before_completion, in_place=blocking)
+        if attempt.step_run is not None:
+            await attempt.step_run.streams.flush_if_shielded(blocking=blocking)
         if not joins:
             # No fence stops this commit, and no cancellation may come between it and the jobs that follow it.
             await call_blocking(attempt.claim_end, in_place=blocking or not attempt.may_be_overtaken)

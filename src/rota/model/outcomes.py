@@ -107,7 +107,7 @@ class Released(Struct, frozen=True):
     reason: str
     wait: Micros = 0
     looks: int = 0
-    """How many times in a row, including this one, it was released because the worker did not know its task."""
+    """How many times in a row, including this one, it was released for an unknown task or version, or for a conflict."""
     keeps_position: bool = False
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False

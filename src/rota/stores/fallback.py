@@ -75,6 +75,7 @@ _REFUSALS = {
     "post_to_key": "the store {url} does not support a message that starts its job: use SQLite, Postgres or Redis",
     "take_message": "the store {url} does not support messages: use SQLite, Postgres or Redis",
     "prepare_steps": "the store {url} cannot save a step in your transaction: use step instead",
+    "shield_jobs": "the store {url} cannot postpone the writes to a running job: use Postgres",
     "read_history": "{url} keeps no history: use a store that implements rota.stores.base.HistoryStore",
     "retry_fresh": "the store {url} does not support a `fresh` retry: retry without it, or enqueue the job again",
     "retry_from": "the store {url} does not support a retry with `from_step`: retry without it, or enqueue the job again",

@@ -18,6 +18,7 @@ from rota.errors import ConfigError, ResourceError, RotaError, StoreError, Store
 from rota.model.control import Abandon
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.sql.transactional import keeps_snapshot_steps
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
@@ -69,6 +70,7 @@ class OpenTransaction:
         self._declared = declared
         self._work = work
         self._blocking = blocking
+        self._may_await = False
         self._state = _State.OPEN
         self._mark = object()
         self._store, self._test = work.attempt.transaction_store()
@@ -95,12 +97,17 @@ class OpenTransaction:
 
     async def open(self, manager: object, *, is_async: bool, may_await: bool) -> None:
         """Run the function up to its `yield`, and find out whether the store can join the transaction."""
+        self._may_await = may_await
         try:
             if self._takes_turns():
                 await self._turn.wait(blocking=not may_await)
+            if (guard := self._work.guard) is not None:
+                await guard.before_open(self._declared, blocking=not may_await)
             self._entered = await Entered.enter(manager, is_async=is_async)
             self.value = self._entered.value
             await self._begin(is_async=is_async)
+            if guard is not None:
+                await guard.opened(self._keeps_snapshot)
         except BaseException as error:
             await self.close(error, None)
             if isinstance(error, getattr(sys.modules.get("django.core.exceptions"), "SynchronousOnlyOperation", ())):
@@ -144,6 +151,13 @@ class OpenTransaction:
             self._state = _State.COMMITTED if self._state is _State.COMMITTED else _State.FAILED
             self._watch.close()
             self.value = self._entered = self._connection = self._marked = None  # an unclosed connection keeps its locks
+            if self._work.guard is not None:
+                await self._work.guard.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
+
+    async def _keeps_snapshot(self) -> bool:
+        if not self.joins or self._connection is None or self._store is None:
+            return False
+        return await self._connection.execute(self._store, keeps_snapshot_steps())
 
     def _takes_turns(self) -> bool:
         """SQLite has one writer, and the sessions of a test that is rolled back share one connection."""

@@ -11,7 +11,7 @@ from rota.codec.values import describe_type
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
-from rota.execution.outcomes import classify_error, conclude, outcome_of
+from rota.execution.outcomes import after_conflict, classify_error, conclude, outcome_of
 from rota.execution.success import success_with
 from rota.model import (
     SUCCEEDED,
@@ -71,6 +71,10 @@ def _error_in(item: Attempt, own: object) -> BaseException | None:
 def settle_results(call: BatchCall[Attempt], value: Any) -> Outcome:
     """Give each item the outcome for its part of the returned value, and return that of the first job."""
     jitter = random.random()  # noqa: S311  # the same for all, so that retried items are due together
+    if call.is_rolled_back:
+        for own in value:  # a conflict aborts the transaction, so the items after it have failed through no fault of theirs
+            if isinstance(own, BaseException) and (repeat := after_conflict(call.first, own, jitter)) is not None:
+                return repeat
     outcomes: dict[str, Outcome] = {}
     in_shutdown: bool | None = None
     for item, own in zip(call.passed, [None] * len(call.passed) if value is None else value, strict=True):

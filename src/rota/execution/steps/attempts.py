@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 import random
 import threading
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
@@ -18,7 +19,9 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.durations import format_seconds
+from rota._utils.threads import sleep
 from rota.codec import failure_of
+from rota.execution.conflicts import ConflictGuard
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
@@ -26,6 +29,7 @@ from rota.execution.steps.waits import MIN_SLEEP
 from rota.model import Failure
 from rota.model.control import Halt, Suspend
 from rota.rules.retry import RetryPolicy
+from rota.rules.retry.conflicts import conflict_delay
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import refusal
 from rota.tasks.steps.methods import StepOptions
@@ -45,7 +49,7 @@ def _with_task_defaults(options: StepOptions, run: Run) -> _Options:
 
 
 class StepAttempts:
-    """The attempts of one call of a step, in this run and in earlier ones. Without options, each method does nothing."""
+    """The attempts of one call of a step, in this run and in earlier ones. Without options, only a conflict is repeated."""
 
     def __init__(
         self,
@@ -60,6 +64,8 @@ class StepAttempts:
         self._call = call
         self._options = None if options is None else _with_task_defaults(options, run)
         self._park = park
+        self._repeats = 0
+        """How often the running attempt was repeated after a conflict."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
@@ -70,7 +76,7 @@ class StepAttempts:
     async def wait(self) -> bool:
         """Return when the next attempt is due, and whether one has failed before it."""
         if self._options is None:
-            return False
+            return self._repeats > 0
         run, call, last = self._run, self._call, self._last()
         while last is not None and (last.until or 0) > run.now() and not run.client.app.eager:
             if last.failure is not None:
@@ -78,7 +84,7 @@ class StepAttempts:
             await self._park(call, self._suspension(last))
         run.retrying.pop(call.step, None)
         call.attempt = 1 if last is None else last.number + 1
-        return last is not None
+        return last is not None or self._repeats > 0
 
     def raise_if_over(self) -> None:
         """If an earlier run has made the last attempt, raise its error."""
@@ -86,12 +92,17 @@ class StepAttempts:
             self._call.failed_attempts = last.number
             raise self._run.restored(last.error, self._call.step)
 
-    async def failed(self, error: Exception, transactions: Callable[[], Awaitable[tuple[bool, bool]]]) -> bool:
+    async def failed(
+        self, error: Exception, guard: ConflictGuard, transactions: Callable[[], Awaitable[tuple[bool, bool]]]
+    ) -> bool:
         """Record an attempt's error. Return whether another follows in this run, or raise `Suspend` if in a later one.
 
         `transactions` is `StepResources.after_error`. Only leaving the task function rolls back a transaction around the step.
         """
         run, call = self._run, self._call
+        if guard.is_conflict(error) and await self._repeat(error, transactions):
+            return True
+        self._repeats = 0
         if self._options is None or is_for_job(error) or call.halted or run.attempt.is_stopped_by(error):
             return False
         must_roll_back, is_locked = await transactions()
@@ -107,6 +118,30 @@ class StepAttempts:
         if is_last:
             call.failed_attempts = last.number
         return not is_last
+
+    async def _repeat(self, error: Exception, transactions: Callable[[], Awaitable[tuple[bool, bool]]]) -> bool:
+        """Return whether the attempt is repeated after this conflict, once that is due."""
+        run, call = self._run, self._call
+        if call.halted or self._timed_out or run.attempt.is_stopped_by(error):
+            return False
+        options = self._options or _with_task_defaults(StepOptions(None, None, None), run)
+        delay = conflict_delay(error, self._repeats, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
+        if delay is None:
+            return False
+        must_roll_back, _ = await transactions()
+        if must_roll_back or call.has_inner:  # a run can call each inner step only once
+            run.conflict = error
+            run.fail(error)
+        self._repeats += 1
+        log.warning(
+            "job %s (%s): the step %r runs again, because its transaction was in conflict with another: %s",
+            run.job.id, run.job.task, call.step, failure_of(error).reason,
+        )  # fmt: skip
+        if call.blocking:
+            time.sleep(delay / SECOND)
+        else:
+            await sleep(delay / SECOND)
+        return True
 
     @contextmanager
     def timed(self) -> Iterator[None]:

@@ -217,6 +217,9 @@ class Journal:
             and not attempt.interrupted
             and implements(self._run.client.workflow_store(), "reset_attempts")
         ):
-            with suppress(StoreError):
-                extended(self._run.client.app._lazy_store.open()).reset_attempts(*self._run.claim)
-                attempt.count_as_first()
+            attempt.shield.when_down(self._reset_attempts)
+
+    def _reset_attempts(self) -> None:
+        with suppress(StoreError):
+            extended(self._run.client.app._lazy_store.open()).reset_attempts(*self._run.claim)
+            self._run.attempt.count_as_first()

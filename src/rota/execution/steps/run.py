@@ -20,6 +20,7 @@ from rota.codec.steps.arguments import StepArguments
 from rota.codec.steps.error_classes import Watched
 from rota.codec.steps.errors import SavedError, restore_error
 from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
+from rota.execution.conflicts import Shield
 from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.activity import Activity
 from rota.execution.steps.read_set import ReadSet
@@ -66,6 +67,8 @@ class StepAttempt(Owner, Protocol):
     def may_be_overtaken(self) -> bool: ...
     @property
     def is_terminated(self) -> bool: ...
+    @property
+    def shield(self) -> Shield: ...
     def must_stop(self) -> bool: ...
     def is_stopped_by(self, error: BaseException) -> bool: ...
     def overrun(self, reason: str, is_saved: bool) -> None: ...
@@ -108,6 +111,8 @@ class Call:
     """Whether this try's function has been called, in this run or an earlier one."""
     halted: bool = False
     """Whether a step inside it has ended the run."""
+    has_inner: bool = False
+    """Whether its function has called a step or a wait."""
     is_over: bool = False
     """Whether it has returned or raised."""
     over_at: Micros | None = None
@@ -189,6 +194,8 @@ class Run:
         """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
         self.suspension: Suspend | None = None
+        self.conflict: Exception | None = None
+        """The conflict of a step that only another run can repeat."""
         self.retrying: dict[str, tuple[Failure, bool]] = {}
         """The error of each step that waits for its next attempt, and whether this run has caused it."""
         self.watched: list[Watched] = []

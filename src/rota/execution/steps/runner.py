@@ -116,7 +116,8 @@ class Steps:
                         except Exception as error:
                             if run_to_end(transaction.survives(error)):
                                 break
-                            if not run_to_end(attempts.failed(error, partial(resources.after_error, function, args, kwargs))):
+                            around = partial(resources.after_error, function, args, kwargs)
+                            if not run_to_end(attempts.failed(error, transaction.guard, around)):
                                 raise
                 if transaction.step is not None:
                     return run_to_end(self._committed(call, transaction.step, is_saved=transaction.is_saved))
@@ -160,7 +161,8 @@ class Steps:
                         except Exception as error:
                             if await transaction.survives(error):
                                 break
-                            if not await attempts.failed(error, partial(resources.after_error, function, args, kwargs)):
+                            around = partial(resources.after_error, function, args, kwargs)
+                            if not await attempts.failed(error, transaction.guard, around):
                                 raise
                 if transaction.step is not None:
                     return await self._committed(call, transaction.step, is_saved=transaction.is_saved)
@@ -669,6 +671,8 @@ class Steps:
                 f"{name!r} was called inside the step {call.outer.step!r}, which has retries and so can contain no step or "
                 "wait: move it out, or give the options to the inner steps"
             )
+        if call.outer is not None:
+            call.outer.has_inner = True
         check_outside_transaction(run, around := run.innermost_scope(), name)
         around.meets("a step")
         with run.lock:

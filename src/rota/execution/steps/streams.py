@@ -10,6 +10,7 @@ from contextlib import suppress
 import msgspec
 
 from rota._utils.clock import monotonic
+from rota._utils.threads import call_blocking
 from rota.codec.untyped import encode_value
 from rota.errors import LeaseLost, PayloadTooLarge, StoreError
 from rota.execution.dependencies import suspended_if_unavailable
@@ -98,6 +99,11 @@ class Streams:
         """Write the emitted items, or end the run."""
         if self._writer is not None:
             self._run.persist(self._writer.flush)
+
+    async def flush_if_shielded(self, *, blocking: bool) -> None:
+        """Leave no item to a transaction that would conflict with the writer's thread over it."""
+        if self.unwritten() and self._run.attempt.shield.holders:
+            await call_blocking(self.flush, in_place=blocking)
 
     def close(self) -> None:
         """Write the last items. A failure is kept in the run's `halt`, so that it hides no error of the task."""

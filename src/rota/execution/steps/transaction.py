@@ -6,6 +6,7 @@ import logging
 
 from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
+from rota.execution.conflicts import ConflictGuard
 from rota.execution.steps.legacy_resources import guess_for
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.streams import Streams
@@ -35,7 +36,8 @@ class StepTransaction:
         self.step: NewStep | None = None
         """The step, once its function has returned with the transaction open."""
         self.is_saved = False
-        work = Work(run.attempt, guess_for, self._before_transaction, run.fail, run.attempt.forbids_commit)
+        self.guard = ConflictGuard(run.attempt.shield)
+        work = Work(run.attempt, guess_for, self._before_transaction, run.fail, run.attempt.forbids_commit, guard=self.guard)
         self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
 
     def commit_with(self, step: NewStep) -> None:
@@ -45,14 +47,15 @@ class StepTransaction:
     async def before_commit(self, *, blocking: bool, joins: bool) -> None:
         if self._call.halted and (halt := self._run.halt) is not None:
             raise halt
+        await self._streams.flush_if_shielded(blocking=blocking)
         if joins and self._run.read_set.has_joined:
             await call_blocking(self._run.check_read_set, in_place=blocking)
 
     def steps(self) -> Steps[None]:
         assert self.step is not None
         self._is_written = True
-        claim, items = self._run.claim, self._streams.unwritten()
-        self._run.check_appended((yield from save_steps(*claim, self._known, self.step.entry, items)))
+        items = [] if self.guard.is_shielded else self._streams.unwritten()
+        self._run.check_appended((yield from save_steps(*self._run.claim, self._known, self.step.entry, items)))
 
     def is_stored(self) -> bool:
         assert self.step is not None

@@ -103,7 +103,9 @@ def postgres_error_details(error: BaseException) -> tuple[str | None, str]:
 def postgres_state(error: BaseException) -> str | None:
     """Return the SQLSTATE of a Postgres driver's error, which SQLAlchemy or Django may have wrapped."""
     seen: BaseException | None = error
-    while seen is not None:
+    visited: set[int] = set()
+    while seen is not None and id(seen) not in visited:  # `raise error from error` makes a cycle
+        visited.add(id(seen))
         if (state := postgres_error_details(seen)[0]) is not None:
             return state
         seen = getattr(seen, "orig", None) or seen.__cause__

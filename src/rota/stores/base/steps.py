@@ -67,6 +67,13 @@ class StepOperations(JournalStore, Protocol):
         """Take the locks for saving steps in the caller's transaction. Only SQL stores have it, so ask `implements` first."""
         ...
 
+    def shield_jobs(self, worker: str, claims: Mapping[str, int], *, shielded: bool, has_steps: bool) -> None:
+        """Begin or stop postponing writes to these running jobs, given their claims by id. Only Postgres has it.
+
+        A shielded job stores no progress, and can still be cancelled or rescued. `has_steps` includes `prepare_steps`.
+        """
+        ...
+
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         """Count the running attempt as the job's first. Changes nothing unless the worker holds this claim."""
         ...

@@ -28,8 +28,10 @@ QUERIES = {
 POOLED_SETTINGS: Final = "select set_config('jit', 'off', true), set_config('extra_float_digits', '3', true)"
 """Starts each transaction behind a pooler. It also keeps the server from rounding the floats that it returns."""
 
-SIMPLE_QUERIES: Final = frozenset({"insert_one", "declared", "tables", "server_identity", "may", "version", "needs"})
-"""The queries of a process that enqueues single jobs. They cost far too little to be compiled, and return no floats."""
+SIMPLE_QUERIES: Final = frozenset(
+    {"insert_one", "declared", "tables", "server_identity", "may", "version", "needs", "isolation_level"}
+)
+"""The queries of a process that enqueues single jobs or opens a transaction. They are never compiled, and return no floats."""
 
 
 def without_jit(steps: Steps[T]) -> Steps[T]:

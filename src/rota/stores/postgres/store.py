@@ -40,6 +40,7 @@ from rota.stores.shared.deadline import DEFAULT_TIMEOUT
 from rota.stores.shared.options import flag, integer, reply_seconds, text
 from rota.stores.shared.passwords import Password, check_password
 from rota.stores.shared.url import normalize_url
+from rota.stores.sql.rows import as_json
 from rota.stores.sql.store import SqlStore
 
 T = TypeVar("T")
@@ -47,6 +48,8 @@ T = TypeVar("T")
 _BRIEF = "200ms"
 """The first wait for a lock. Rota's own transactions end within it."""
 _NO_WAIT = "1ms"
+_SHIELD_WAIT = 2.0
+"""Seconds for which `shield_jobs` tries a locked job. The caller's own transaction may hold that lock."""
 _MAX_BUFFERED = 1_000
 """The most jobs of an iterator that are kept in memory, so that their insert can be tried again."""
 
@@ -134,6 +137,17 @@ class PostgresStore(SqlStore):
 
     def _timer_reported(self, at: Micros | None) -> None:
         self._database.timer = at
+
+    def shield_jobs(self, worker: str, claims: Mapping[str, int], *, shielded: bool, has_steps: bool) -> None:
+        params = {"worker": worker, "entries": as_json(claims), "shielded": shielded, "has_steps": has_steps}
+        ids = list(claims)
+        give_up_at = monotonic() + _SHIELD_WAIT
+        while True:
+            [locked] = self._database.send([("shield_jobs", params | {"ids": ids})], durable=False)
+            ids = [id for (id,) in locked]
+            if not ids or monotonic() >= give_up_at:
+                return
+            time.sleep(0.01)
 
     def retire(self, worker: str) -> None:
         super().retire(worker)

@@ -22,6 +22,12 @@ def lock_steps() -> Steps[None]:
     yield "lock_file", {}
 
 
+def keeps_snapshot_steps() -> Steps[bool]:
+    """Return whether a transaction on Postgres sees no commit that follows its first query."""
+    [[level]] = yield "isolation_level", {}
+    return level not in ("read committed", "read uncommitted")
+
+
 def finish_steps(
     worker: str,
     own: Completion,

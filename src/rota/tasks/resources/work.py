@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, Protocol
 
@@ -62,6 +62,14 @@ class Record(Protocol):
         ...
 
 
+class Guard(Protocol):
+    """Follows the work's transaction; see `rota.execution.conflicts`."""
+
+    async def before_open(self, declared: Declared, *, blocking: bool) -> None: ...
+    async def opened(self, keeps_snapshot: Callable[[], Awaitable[bool]]) -> None: ...
+    async def closed(self, *, committed: bool, blocking: bool) -> None: ...
+
+
 class Guess(Protocol):
     """What Rota infers from the value of a per-job resource; see `rota.execution.steps.legacy_resources`."""
 
@@ -83,6 +91,7 @@ class Work:
     """Fails the attempt for a misused transaction. The task must not take that for the error of a step."""
     veto: Callable[[], BaseException | None] = lambda: None
     """Returns an error if the work has outlived its attempt, so that its resources must not commit."""
+    guard: Guard | None = None
 
 
 class Entered(NamedTuple):

@@ -23,7 +23,7 @@ _TYPES = {
     **dict.fromkeys(("ends", "held", "jobs", "reports", "positions"), "jsonb"),
     **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits"), "jsonb"),
     **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting", "skip_paused"), "boolean"),
-    **dict.fromkeys(("takes_requests", "quiet", "keeps_escaped"), "boolean"),
+    **dict.fromkeys(("takes_requests", "quiet", "keeps_escaped", "shielded", "has_steps"), "boolean"),
     "worker_request": "text",
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
     **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since"), "bigint"),

@@ -3,10 +3,10 @@
 -- Settling waits for no job's lock: a task may hold one for as long as its own transaction is open.
 
 -- name: await_unlocked
--- Like `await`, except for the jobs that are locked.
+-- Like `await`, except for the jobs that are locked or shielded.
 update rota_jobs
 set awaited = true
-where id = any(array(select id from rota_jobs where id in :ids for no key update skip locked))
+where id = any(array(select id from rota_jobs where id in :ids and not {is_shielded} for no key update skip locked))
 returning id
 
 -- name: await_committed
@@ -49,14 +49,17 @@ ctid::text, job, name, n, parent, is_strict, output, stage, outcome, reason
 -- The links that `promote` has to settle, each with its row's address, except those that are being settled.
 select {pending_link_columns}
 from rota_links
-where stage in ('new', 'ended', 'abandoned')
+where stage in ('new', 'ended', 'abandoned') and {link_is_unshielded}
 order by job
 limit :limit
 for update skip locked
 
 -- name: lock_linked
--- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked.
-with locked as materialized (select id, worker from rota_jobs where id in :ids for update skip locked)
+-- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked. A shielded job is
+-- locked only with `shielded`.
+with locked as materialized (
+    select id, worker from rota_jobs where id in :ids and (:shielded or not {is_shielded}) for update skip locked
+)
 select id, worker is not null, true from locked
 union all
 select id, false, false from rota_jobs where id in :ids and id not in (select id from locked)

@@ -328,7 +328,7 @@ set progress = (:reports -> (id::text)) ->> 1
 where id = any(array(
     select id
     from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:reports -> (id::text)) ->> 0)::integer
+    where id in :ids and worker = :worker and claim = ((:reports -> (id::text)) ->> 0)::integer and not {is_shielded}
     for update skip locked
 ))
 

@@ -91,7 +91,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     jobs = {each.link.job for each in ended}
     # The predecessor may have been cancelled while a job before it is still unfinished.
     in_sequence = [each.link.job for each in ended if each.link.n == 0]
-    calls: list[Call] = [("lock_linked", {"ids": list(jobs)})]
+    calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
     unfinished, *predecessors = send([*calls, ("predecessors", {"ids": in_sequence})] if in_sequence else calls)
     busy = {id for id, _, locked in unfinished if not locked}
     locked = {id for id, _, _ in unfinished} - busy
@@ -139,7 +139,7 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
     """Cancel the jobs that these links lead to, and return the links, except those whose jobs are locked."""
     if not links:
         return []
-    children = run("lock_linked", {"ids": [link.parent for link in links]})
+    children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
     cancel_waiting(run, [id for id, running, locked in children if locked and not running], ABANDONED, now)
     run("request_cancel", {"ids": [id for id, running, locked in children if locked and running]})
     busy = {id for id, _, locked in children if not locked}

@@ -43,7 +43,7 @@ def append_steps(message: Message, envelope: Envelope | None, now: Micros | None
         yield "set_arrival", posted | {"until": arrival}
     if envelope is not None:
         yield "insert_envelope", inbox | {"name": envelopes, "number": number, "result": as_json(envelope), "until": arrival}
-    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job], "shielded": False})):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_message", inbox | {"number": number, "mark": envelopes}
     yield "notify_enqueued", {}

@@ -31,7 +31,7 @@ def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_loc
             raise signal_refused(job, state)
         elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
             return False
-    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job]})):
+    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job], "shielded": False})):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_signal", {"job_id": job, "name": name}
     yield "notify_enqueued", {}
@@ -60,7 +60,7 @@ def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bo
 def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link]) -> Appended:
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
-    run("mark_steps", claim_params(worker, job, claim))
+    run("mark_links", claim_params(worker, job, claim))
     run(*add_links_call(job, links))
     if run("may_announce", {"table": "rota_watches"}):  # otherwise readers find the items by polling
         run("announce_items", {"job_id": job})

@@ -8,6 +8,10 @@ where id in :ids and worker = :worker and claim = :number and (waits is null or 
 -- Make a running job's links end with it. It has started, so it no longer expires.
 {mark_steps}
 
+-- name: mark_links
+-- Like `mark_steps`, for links that may be added while the task's transaction is open.
+{mark_steps}
+
 -- name: holds_claim
 -- Whether this claim is current. It takes no lock, which would last as long as the caller's transaction.
 select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number

@@ -258,20 +258,23 @@ and worker is null
 -- fragment: links_in_span
 rota_links
 where stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
-order by changed_by
 
 -- fragment: first_link
 select changed_by from rota_links where changed_by is not null and stage in ('new', 'ended', 'abandoned') order by 1 limit 1
 
 -- fragment: first_link_in_ranges
-select l.changed_by from {link_spans} cross join lateral (select changed_by from {links_in_span} limit 1) as l order by 1 limit 1
+select l.changed_by from {link_spans} cross join lateral (select changed_by from {links_in_span} order by changed_by limit 1) as l
+order by 1 limit 1
 
 -- fragment: any_pending_link_in_ranges
-select 1 from {link_spans} cross join lateral (select 1 from {links_in_span} limit 1) as l limit 1
+select 1 from {link_spans} cross join lateral (select 1 from {links_in_span} order by changed_by limit 1) as l limit 1
 
 -- name: lock_pending_links_in_ranges
 -- Like `lock_pending_links`, in the order in which they became pending.
 select l.*
 from {link_spans}
-cross join lateral (select {pending_link_columns} from {links_in_span} limit :limit for update skip locked) as l
+cross join lateral (
+    select {pending_link_columns} from {links_in_span} and {link_is_unshielded}
+    order by changed_by limit :limit for update skip locked
+) as l
 limit :limit

@@ -1,0 +1,142 @@
+"""Recognizes the conflicts of declared transactions, and keeps Rota's own writes from causing any.
+
+At `repeatable read` or above, a transaction cannot record its work if the job's row has changed since its snapshot. Such a
+job is therefore shielded before the transaction begins: the store postpones its progress, new followers and wake-ups.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from typing import Protocol
+from weakref import WeakKeyDictionary
+
+from rota._utils.threads import call_blocking
+from rota.errors import StoreError
+from rota.model.control import find_job_control
+from rota.stores.base.dialect import postgres_state
+from rota.stores.fallback import extended, implements
+from rota.tasks.resources.work import Declared, Owner
+
+_SERIALIZATION_FAILURE = "40001"
+_DEADLOCK = "40P01"
+
+_needs_shield: WeakKeyDictionary[Declared, dict[str, bool]] = WeakKeyDictionary()
+"""By transaction function and task name. A task's first transaction is shielded until its isolation level is known."""
+
+
+class ShieldedAttempt(Owner, Protocol):
+    """What a shield needs of `rota.execution.attempt.Attempt`, which documents it."""
+
+    worker: str
+    progress: str | None
+
+    @property
+    def step_run(self) -> object: ...
+    @property
+    def others(self) -> Sequence[Owner]: ...
+    @property
+    def finished(self) -> bool: ...
+    def report_progress(self, progress: str) -> None: ...
+
+
+class Shield:
+    """Shields the jobs of an attempt while any of its transactions needs that. Thread-safe."""
+
+    def __init__(self, attempt: ShieldedAttempt) -> None:
+        self.attempt = attempt
+        self.holders: set[ConflictGuard] = set()
+        """Call `update` after a change."""
+        self.is_up = False
+        self.was_up = False
+        self._lock = threading.Lock()
+        self._postponed: list[Callable[[], None]] = []
+
+    @property
+    def is_supported(self) -> bool:
+        store, test = self.attempt.transaction_store()
+        return implements(store, "shield_jobs") and (test is None or test.has_worker)
+
+    def update(self) -> None:
+        """Raise or lower the shield in the store. It blocks."""
+        with self._lock:
+            is_needed = bool(self.holders)
+            if is_needed != self.is_up:
+                self._write(is_needed)
+            while self._postponed and not self.is_up:
+                self._postponed.pop()()
+
+    def when_down(self, write: Callable[[], None]) -> None:
+        """Make a write to the job's row now, or when the last shielded transaction has ended. It blocks."""
+        self._postponed.append(write)
+        self.update()
+
+    def _write(self, is_up: bool) -> None:
+        attempt = self.attempt
+        store, _ = attempt.transaction_store()
+        assert store is not None
+        claims = {each.job.id: each.job.claim for each in (attempt, *attempt.others)}
+        self.was_up = True
+        with suppress(StoreError):  # at worst the transaction conflicts, or the shield lasts as long as the attempt
+            extended(store).shield_jobs(attempt.worker, claims, shielded=is_up, has_steps=attempt.step_run is not None)
+        self.is_up = is_up
+        if not is_up and attempt.progress is not None:
+            attempt.report_progress(attempt.progress)  # the worker of an isolated task has taken it for stored
+
+
+class ConflictGuard:
+    """Follows the transactions of one piece of work. Implements `rota.tasks.resources.work.Guard`."""
+
+    def __init__(self, shield: Shield) -> None:
+        self.shield = shield
+        self._task = shield.attempt.job.task
+        self._declared: Declared | None = None
+        self._has_committed = False
+
+    @property
+    def is_shielded(self) -> bool:
+        return self in self.shield.holders
+
+    def is_conflict(self, error: BaseException) -> bool:
+        """Return whether the work has used a transaction, committed none, and failed for a conflict with another."""
+        if self._declared is None or self._has_committed or find_job_control(error) is not None:
+            return False
+        states = _states(error)
+        if _SERIALIZATION_FAILURE in states and not self._declared.is_elsewhere:
+            _needs_shield[self._declared][self._task] = True  # the task may have set the isolation level itself
+        return _SERIALIZATION_FAILURE in states or _DEADLOCK in states
+
+    async def before_open(self, declared: Declared, *, blocking: bool) -> None:
+        self._declared = declared
+        if _needs_shield.setdefault(declared, {}).get(self._task, True) and self.shield.is_supported:
+            self.shield.holders.add(self)
+            await call_blocking(self.shield.update, in_place=blocking)
+
+    async def opened(self, keeps_snapshot: Callable[[], Awaitable[bool]]) -> None:
+        if self._declared is None or not self.is_shielded:
+            return
+        needs_shield = _needs_shield[self._declared]
+        if self._task not in needs_shield:
+            needs_shield[self._task] = await keeps_snapshot()
+        if not needs_shield[self._task]:
+            self.shield.holders.discard(self)
+            # Behind a pooler, the store may get no connection until this transaction has ended.
+            with suppress(RuntimeError):  # without a thread, `closed` does it
+                threading.Thread(target=self.shield.update, name="rota-shield", daemon=True).start()
+
+    async def closed(self, *, committed: bool, blocking: bool) -> None:
+        self._has_committed |= committed
+        self.shield.holders.discard(self)
+        if self.shield.is_up and not self.shield.attempt.finished:
+            await call_blocking(self.shield.update, in_place=blocking)
+
+
+def _states(error: BaseException) -> set[str | None]:
+    """Return the SQLSTATE of an error or its cause, or those of a group's members."""
+    if isinstance(error, BaseExceptionGroup):
+        return {state for member in error.exceptions for state in _states(member)}
+    try:
+        return {postgres_state(error)}
+    except Exception:  # noqa: BLE001  # the exception's own code may raise anything
+        return set()

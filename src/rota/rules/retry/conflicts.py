@@ -1,0 +1,23 @@
+"""When work runs again whose declared transaction has ended in a serialization failure or a deadlock."""
+
+from __future__ import annotations
+
+from rota._utils.clock import Micros
+from rota.rules.retry import RetryPolicy
+from rota.rules.retry.policies import Exponential, Never
+
+MAX_REPEATS = 10
+"""A job counts its repeats in `looks`, so this must stay below `MAX_UNKNOWN_RELEASES`."""
+_BACKOFF = Exponential(0.05, cap=2, jitter=1)
+
+
+def conflict_delay(error: BaseException, repeats: int, max_attempts: int, policy: RetryPolicy, draw: float) -> Micros | None:
+    """Return the delay for work that has had this many repeats in a row, or `None` if the conflict is an ordinary failure.
+
+    >>> from rota.rules.retry import DEFAULT
+    >>> [conflict_delay(OSError(), repeats, 5, DEFAULT, 0.5) for repeats in (0, 9, 10)]
+    [50000, 2000000, None]
+    """
+    if repeats >= MAX_REPEATS or max_attempts == 1 or isinstance(policy, Never):
+        return None
+    return _BACKOFF.wait(repeats + 1, error, draw)

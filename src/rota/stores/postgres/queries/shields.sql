@@ -1,0 +1,38 @@
+-- Postgres's queries that keep a running job's row unchanged for a transaction at `repeatable read` or above.
+--
+-- A shielded job does not listen: its progress is not stored, and its new followers and signals stay pending, as if it were
+-- locked. Unlike a lock, the shield delays neither a cancellation nor a rescue. Other jobs have true or null in `listening`.
+
+-- fragment: is_shielded
+(listening is false and worker is not null)
+
+-- fragment: link_is_unshielded
+(select {is_shielded} from rota_jobs where id = case stage when 'new' then parent when 'ended' then job end) is not true
+
+-- name: shield_jobs
+-- Raise or lower the shields of running jobs, given their claims by id, and return those that are locked. With `has_steps`,
+-- it includes `mark_steps`.
+with owned as materialized (
+    select id from rota_jobs where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
+), changed as (
+    update rota_jobs
+    set listening = case when :shielded then false end,
+        waits = case when :has_steps then coalesce(waits, 0) else waits end,
+        expires_at = case when :has_steps then null else expires_at end
+    where id = any(array(
+        select id
+        from rota_jobs
+        where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
+        for no key update skip locked
+    ))
+    returning id
+)
+select id from owned except select id from changed
+
+-- name: mark_links
+-- Like `mark_steps`, which a shielded job gets when its shield is lowered.
+{mark_steps} and not {is_shielded}
+
+-- name: isolation_level
+-- The isolation level of the transaction. Unlike a query, this takes no snapshot, so `set transaction` may follow.
+show transaction_isolation
