@@ -499,7 +499,7 @@ class Attempt:
             return not self.interrupted
 
     def interrupt(self, reason: str, *, force: bool = False) -> None:
-        """Make `should_stop` true, and cancel a coroutine or kill an isolated process.
+        """Make `should_stop` true, cancel a coroutine or kill an isolated process, and abort the transactions that stay open.
 
         During the grace of `claim_end` this does nothing, unless it is forced or the lease is lost: call it again later.
         """
@@ -513,6 +513,8 @@ class Attempt:
             self.interrupted = True
         if (cancel := self.cancel) is not None:
             cancel()
+        if self.resource_scope is not None:
+            self.resource_scope.interrupt()
 
     def current_stack(self) -> str | None:
         """Return where the task function is, or `None` if that is unknown."""
@@ -663,6 +665,8 @@ class Attempt:
                 self._guard = ConflictGuard(Shield(self))
                 work = Work(self, guess_for, self._before_transaction, guard=self._guard)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
+                if self.interrupted:
+                    self.resource_scope.interrupt()
             return self.resource_scope
 
     @property

@@ -15,25 +15,29 @@ from rota._utils.clock import monotonic
 from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
 from rota.errors import ConfigError, ResourceError, RotaError, StoreError, StoreUnavailable
-from rota.model.control import Abandon
+from rota.model.control import Abandon, find_job_control
 from rota.stores.base import Store
+from rota.stores.base.dialect import postgres_state
 from rota.stores.lazy import LazyStore
 from rota.stores.sql.transactional import keeps_snapshot_steps
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
 from rota.stores.transactions.deferred import Deferred
-from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, set_marker
+from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, session_of, set_marker
 from rota.stores.transactions.turns import Turn
+from rota.stores.transactions.unsupported import watch_unsupported
+from rota.tasks.resources.abort import Abort
 from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
 log = logging.getLogger("rota")
 
 _OUTAGE_SECONDS = 3600.0
+"""How long the jobs of a committed transaction are offered to an unavailable store. A retry would repeat its writes."""
 _REJECTIONS = 8
 """How often a call is tried that the store rejects for an unknown reason. That takes about five seconds."""
-"""How long the jobs of a committed transaction are offered to an unavailable store. A retry would repeat its writes."""
+_READ_ONLY = "25006"
 
 _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
 """Marks the context that ends a transaction, and goes on to the hooks. The work's other threads and tasks have older copies."""
@@ -81,6 +85,9 @@ class OpenTransaction:
         self._marked: object = None
         """The adapter, if the transaction began with a savepoint by which to recognize it."""
         self._watch = Watch()
+        self._abort: Abort | None = None
+        self._is_used_late: Callable[[], bool] | None = None
+        self._connection_id = 0
         self._later = AfterCommit(self.name, self._watch, self._check_open)
 
     @property
@@ -116,9 +123,17 @@ class OpenTransaction:
         self._declared.is_elsewhere = not self.joins
         if not self._takes_turns():
             self._turn.end()
-        if not self._in_test and self._declared.is_elsewhere not in self._declared.announced:
-            self._declared.announced.add(self._declared.is_elsewhere)
-            self._announce()
+        is_on_sqlite = self._connection is not None and self._connection.system == "sqlite"
+        self._abort = Abort(self.name, self._work.attempt.job, self._watch, is_on_sqlite=is_on_sqlite)
+
+    def interrupt(self) -> None:
+        """Abort it unless it ends soon. Any thread may call this."""
+        if self._abort is not None:
+            self._abort.request()
+
+    def is_used_late(self) -> bool:
+        """Return whether the work has left something uncommitted in its connection or objects since the commit."""
+        return self._is_used_late is not None and self._connection_id not in _users and self._is_used_late()
 
     def connection_for(self, app: App, given: object) -> object:
         """Return the connection for a job, message or signal of this app. `given` is the caller's choice, or `None`."""
@@ -150,6 +165,8 @@ class OpenTransaction:
         finally:
             self._state = _State.COMMITTED if self._state is _State.COMMITTED else _State.FAILED
             self._watch.close()
+            if self._state is _State.FAILED:
+                self._is_used_late = None
             self.value = self._entered = self._connection = self._marked = None  # an unclosed connection keeps its locks
             if self._work.guard is not None:
                 await self._work.guard.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
@@ -171,6 +188,7 @@ class OpenTransaction:
         try:
             adapter = adapter_for(self.value)
         except ConfigError:  # Rota can still wait for its commit
+            self._watch = watch_unsupported(self.value)
             return
         connection = DeclaredConnection(adapter, self.name, self._check_open)
         if not (connection.blocking or is_async):
@@ -183,6 +201,7 @@ class OpenTransaction:
                 "open a connection in the function, or take one from a pool"
             )
         self._connection = connection
+        self._connection_id = id(connection.native)
         if (watch := await connection.begin()) is None:
             raise ResourceError(
                 f"{self.name} yields {adapter.name} that commits each statement: yield it inside a transaction, such as "
@@ -200,15 +219,25 @@ class OpenTransaction:
         )
 
     def _announce(self) -> None:
-        if self.joins:
-            log.info("%s is in the store's database, so its writes happen exactly once", self.name)
-            return
-        why = "is not in the store's database" if self._connection else f"yields an unsupported {type(self.value).__name__}"
-        log.warning(
-            "%s %s, so its writes happen at least once: jobs, messages and signals are stored after its commit, and a crash "
-            "before the work is recorded repeats the work",
-            self.name, why,
-        )  # fmt: skip
+        """Log each guarantee once. Only the end of the work shows which connections a session uses."""
+        level = logging.WARNING
+        if not self.joins:
+            why = "is not in the store's database" if self._connection else f"yields an unsupported {type(self.value).__name__}"
+            guarantee = (
+                f"{why}, so its writes happen at least once: jobs, messages and signals are stored after its commit, and a "
+                "crash before the work is recorded repeats the work"
+            )
+        elif self._watch.has_other_connections():
+            guarantee = (
+                "uses a second connection, where its writes happen at least once: they commit first, and a failure before the "
+                "commit in the store's database repeats them"
+            )
+        else:
+            level = logging.INFO
+            guarantee = "is in the store's database, so its writes happen exactly once"
+        if not self._in_test and guarantee not in self._declared.announced:
+            self._declared.announced.add(guarantee)
+            log.log(level, "%s %s", self.name, guarantee)
 
     def _is_for(self, app: App) -> bool:
         """Another app, such as an outbox, may have its store in this database although the job's app does not."""
@@ -234,6 +263,8 @@ class OpenTransaction:
             await self._before_exit(error, record)
         except BaseException as raised:  # noqa: BLE001  # raised below
             error = failure = raised
+        aborted = None if self._abort is None else self._abort.withdraw()
+        error = error or aborted
         if self._connection is not None:
             _users.pop(id(self._connection.native), None)
         if error is not None and not self.joins:
@@ -243,14 +274,17 @@ class OpenTransaction:
             if self._entered is not None:
                 await self._entered.exit(error, self.name)
         except Exception as raised:
-            if error is not None or self.joins:  # the record shows whether it has committed
-                raise
-            self._after_error(raised)
+            if aborted is None:  # otherwise its rollback has found the connection gone
+                if error is not None or self.joins:  # the record shows whether it has committed
+                    raise
+                self._after_error(raised)
         finally:
             self._turn.end()
         if error is not None and was_open and self._watch.has_committed():
             problem = f"{self.name} committed in spite of the error {kind_and_message(error)}"
             self._work.fail(Abandon(f"{problem}: commit only if its `yield` raises nothing, and not in `finally`"))
+        if aborted is not None and isinstance(error, Exception) and find_job_control(error) is None:
+            self._work.fail(aborted)
         if failure is not None:
             raise failure
         return error is None
@@ -279,11 +313,18 @@ class OpenTransaction:
                 await self._check_same()
                 if not self.joins:
                     await check_not_aborted(self.value, blocking=connection.blocking)
+            self._announce()
+            self._is_used_late = self._watch.late_use()
             if record is not None:
                 await record.before_commit(blocking=blocking, joins=self.joins)
                 if self.joins and connection is not None and self._store is not None:
                     await connection.execute(self._store, record.steps())
         except Exception as raised:
+            if isinstance(raised, StoreError) and postgres_state(raised) == _READ_ONLY:
+                raise ResourceError(
+                    f"{self.name} is read-only, so Rota cannot record the work in it: for work that only reads, declare a "
+                    "function with @app.resource(per='job') instead. Otherwise connect to the primary"
+                ) from raised
             if not is_aborted(raised):
                 raise
             raise ResourceError(f"{self.name} cannot commit, because {Aborted.why}") from None
@@ -310,6 +351,8 @@ class OpenTransaction:
 
     async def _after_commit(self, record: Record | None) -> None:
         is_left_open = self._watch.is_left_open()
+        if is_left_open and self._connection is not None and session_of(self._connection.native) is None:
+            self._is_used_late = None  # the transaction of a test would count as a new one
         if is_left_open and self.joins and self._test is not None and self._watch.transaction is not None:
             self._test.join_transaction(self._watch.transaction)  # it was a savepoint in the test's transaction
         is_lost = self._watch.is_discarded()

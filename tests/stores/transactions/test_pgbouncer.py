@@ -13,6 +13,8 @@ import pytest
 
 from rota import Rota
 from stores.transactions.conftest import SCHEMA, Shop
+from stores.transactions.test_declared import Work
+from stores.transactions.test_guarantees import check_a_running_query_ends
 from support.pgbouncer import Bouncer, bouncing
 
 if TYPE_CHECKING:
@@ -53,6 +55,14 @@ def test_asyncpg_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
 
     asyncio.run(main())
     assert postgres_shop.found() == ([], [1, 2])
+
+
+def test_an_interruption_ends_only_its_own_session(postgres_shop: Shop, pooled: str) -> None:
+    postgres_shop.url = pooled
+    with psycopg.connect(pooled) as other:
+        other.execute(postgres_shop.order(2))
+        check_a_running_query_ends(Work(postgres_shop, ("postgres", "psycopg"), postgres_shop.app))
+    assert postgres_shop._look("select number from orders") == [(2,)]
 
 
 def test_a_store_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:

@@ -124,6 +124,12 @@ class PostgresDialect:
                 return StoreUnavailable(
                     f"your transaction is read-only ({driver}): use a read-write transaction on a connection to the primary"
                 )
+            case "42501":
+                return StoreError(
+                    f"your connection's role lacks a privilege on Rota's tables ({driver}). If you have switched roles, run "
+                    "`set local role none` before you enqueue, and before a task or step returns. Otherwise grant the login "
+                    "user usage on the schema, and select, insert, update and delete on its tables"
+                )
             case "25P03" | "25P04":
                 return StoreUnavailable(
                     f"Postgres ended your session because its transaction was open too long ({driver}): keep it shorter, or "

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, NoReturn, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
 from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps, WrongDatabase
@@ -14,6 +14,7 @@ if TYPE_CHECKING:  # loaded by the first enqueue on a connection
     from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
+Refuse = Callable[..., NoReturn]
 
 
 class Activity(Enum):
@@ -113,7 +114,7 @@ class Deferring(TwoWayAdapter):
 
 
 class Watch:
-    """Observes the transaction of an `@app.transaction`, without I/O. For an unknown driver, it sees nothing."""
+    """Observes the transaction of an `@app.transaction`. Only `abort` does I/O. For an unknown driver, it sees nothing."""
 
     def __init__(self, transaction: Uncommitted | None = None) -> None:
         self.transaction = transaction
@@ -142,6 +143,21 @@ class Watch:
     def savepoint(self) -> Callable[[], bool]:
         """Return a function that tells after the commit whether the savepoints that are open now were kept."""
         return lambda: True
+
+    def has_other_connections(self) -> bool:
+        """Return whether it includes further connections, which commit first."""
+        return False
+
+    def late_use(self) -> Callable[[], bool]:
+        """Just before the commit, return a function that tells later whether the work has left more to commit."""
+        return lambda: False
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        """From another thread, end the transaction and its running query. Return whether that was possible.
+
+        A library that would go on in a new transaction calls `refuse` instead, until `undo` closes.
+        """
+        return False
 
     def close(self) -> None:
         """Stop observing."""

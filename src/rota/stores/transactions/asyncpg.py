@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import ExitStack, asynccontextmanager, suppress
 from typing import Any, TypeVar
 from weakref import ref
 
@@ -11,7 +12,8 @@ import asyncpg
 
 from rota._introspection.class_swap import observe, original
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, cache_key, if_needed
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, cache_key, if_needed
+from rota.stores.transactions.disconnect import terminate_soon
 from rota.stores.transactions.uncommitted import Uncommitted, forget, open_transactions
 
 T = TypeVar("T")
@@ -52,7 +54,7 @@ class AsyncpgConnection:
         return open_transactions.setdefault(connection, Uncommitted(ref(connection), lambda each: each.is_in_transaction()))
 
     async def abegin(self) -> Watch | None:
-        return None if (transaction := await self.afollow(in_test=False)) is None else Watch(transaction)
+        return None if (transaction := await self.afollow(in_test=False)) is None else _Watch(transaction)
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
@@ -63,6 +65,18 @@ class AsyncpgConnection:
             return await aexecute_steps(steps, dialect, execute)
         except _ERRORS as error:
             raise dialect.meaning(error) from error
+
+
+class _Watch(Watch):
+    transaction: Uncommitted
+
+    def __init__(self, transaction: Uncommitted) -> None:
+        super().__init__(transaction)
+        self._loop = asyncio.get_running_loop()
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        terminate_soon(self.transaction.connection(), self._loop, self.transaction.is_open)
+        return True
 
 
 class _Ending:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from typing import Any, TypeVar
 
 from django import conf
@@ -16,7 +16,8 @@ from django.db.utils import Error
 
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Watch, cache_key, execute_steps, if_needed
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
+from rota.stores.transactions.disconnect import disconnect
 
 T = TypeVar("T")
 
@@ -156,6 +157,12 @@ class _Watch(Watch):
         others = (each for each in connections.all(initialized_only=True) if each.in_atomic_block)
         markers = [_Marker(each) for each in {self._connection, *others}]
         return lambda: all(marker.is_kept() for marker in markers)
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        wrappers = self._connection.execute_wrappers
+        wrappers.insert(0, refuse)  # a block of `execute_wrapper` in the task's thread removes the last one
+        undo.callback(wrappers.remove, refuse)
+        return self._connection.closed_in_transaction or disconnect(self._connection.connection)
 
     def close(self) -> None:
         if self._thread is not threading.current_thread():  # the atomic block has ended this thread's connection instead

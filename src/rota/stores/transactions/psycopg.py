@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
+from collections.abc import Callable
+from contextlib import ExitStack, nullcontext
 from typing import Any, TypeVar
+from weakref import WeakKeyDictionary, ref
 
 import psycopg
 from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
 from rota._introspection.class_swap import original
+from rota._utils.threads import current_flow
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
+from rota.stores.transactions.disconnect import disconnect
 from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions
 
 T = TypeVar("T")
+
+_begun_by: WeakKeyDictionary[object, int] = WeakKeyDictionary()
+"""The `id` of the asyncio task or thread that began the latest transaction of each observed connection."""
 
 
 class PsycopgConnection:
@@ -120,16 +127,31 @@ class AsyncPsycopgConnection:
 class _Watch(Watch):
     def __init__(self, transaction: Uncommitted | None, connection: psycopg.BaseConnection[Any]) -> None:
         super().__init__(transaction)
-        self._status = connection.info
+        self._connection = connection
 
     def has_ended(self) -> bool:
         """A connection that is broken or busy has not ended it."""
         return self.transaction is not None and (
-            self.transaction.ended or self._status.transaction_status is TransactionStatus.IDLE
+            self.transaction.ended or self._connection.info.transaction_status is TransactionStatus.IDLE
         )
 
+    def late_use(self) -> Callable[[], bool]:
+        reference: Callable[[], Any] = ref(self._connection)
+        _begun_by.pop(self._connection, None)
+
+        def is_used() -> bool:
+            """A pool may have given the connection to other work."""
+            if (connection := reference()) is None:
+                return False
+            return _activity(connection) is Activity.OPEN and _begun_by.get(connection) == id(current_flow())
+
+        return is_used
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        return disconnect(self._connection)
+
     def close(self) -> None:
-        del self._status
+        del self._connection
         self.transaction = None
 
 
@@ -143,6 +165,8 @@ class _Commands:
                 forget(self, discarded=True)
             elif command.startswith(b"BEGIN"):  # a block or plain SQL has ended the previous transaction
                 forget(self)
+        if isinstance(command, bytes) and command.startswith(b"BEGIN"):
+            _begun_by[self] = id(current_flow())
         return original(self)._exec_command(command, *args, **kwargs)
 
 

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, TypeVar
-from weakref import finalize, ref
+from weakref import WeakKeyDictionary, finalize, ref
 
-from sqlalchemy import event, text
-from sqlalchemy.engine import NestedTransaction
+from sqlalchemy import event, inspect, text
+from sqlalchemy.engine import NestedTransaction, TwoPhaseTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
 from rota._introspection.class_swap import observe, original
+from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
-from rota.stores.transactions.adapter import Activity, Watch, cache_key, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.disconnect import disconnect, is_from, terminate_soon
+from rota.stores.transactions.inspection import Aborted
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 from rota.stores.transactions.uncommitted import (
     DELIBERATE,
@@ -28,6 +32,8 @@ from rota.stores.transactions.uncommitted import (
 )
 
 if TYPE_CHECKING:  # a program that uses one of these may lack the dependencies of the others
+    from asyncio import AbstractEventLoop
+
     from sqlalchemy.engine import Connection
     from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
     from sqlalchemy.orm import Session, SessionTransaction, scoped_session
@@ -41,6 +47,7 @@ _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
 _async_close_cause: ContextVar[object] = ContextVar("rota_async_close_cause", default=DELIBERATE)
 """Why an async session or connection is closing. Its own task and greenlet cannot see the caller's exception."""
+_abort_locks: WeakKeyDictionary[object, threading.Lock] = WeakKeyDictionary()
 
 
 class SqlalchemyConnection:
@@ -84,7 +91,7 @@ class SqlalchemyConnection:
         transaction.savepoint = _observed_savepoint(connection)
         return transaction
 
-    def begin(self) -> Watch | None:
+    def begin(self) -> _Watch | None:
         connection = self.native
         begin, commits = _begin_statement(connection)
         if commits:
@@ -207,18 +214,26 @@ class _Watch(Watch):
     def __init__(self, transaction: Uncommitted | None, connection: Connection) -> None:
         super().__init__(transaction)
         self._ended_by_statement = False
-        self._connection = connection if connection.dialect.name == "postgresql" else None
-        if self._connection is not None:
+        self.connection = connection
+        self.loop = running_loop()
+        if connection.dialect.name == "postgresql":
             event.listen(connection, "after_cursor_execute", self._executed)
 
     def has_ended(self) -> bool:
         """The driver has no transaction until the first statement."""
         return self._ended_by_statement or (self.transaction is not None and self.transaction.ended)
 
+    def late_use(self) -> Callable[[], bool]:
+        reference = ref(self.connection)
+        return lambda: (connection := reference()) is not None and connection.in_transaction()
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        return _abort(self.connection, self.loop, refuse, undo)
+
     def close(self) -> None:
-        if self._connection is not None:
-            event.remove(self._connection, "after_cursor_execute", self._executed)
-            self._connection = None
+        if self.connection.dialect.name == "postgresql":
+            event.remove(self.connection, "after_cursor_execute", self._executed)
+        del self.connection
 
     def _executed(self, connection: Connection, *_: object) -> None:
         self._ended_by_statement |= _reports_idle(connection.connection.driver_connection) is True
@@ -227,7 +242,7 @@ class _Watch(Watch):
 class _SessionWatch(Watch):
     """Follows the session's own transaction, which in a test may be a savepoint of the connection's."""
 
-    def __init__(self, of_connection: Watch, session: Session) -> None:
+    def __init__(self, of_connection: _Watch, session: Session) -> None:
         super().__init__(of_connection.transaction)
         self._of_connection = of_connection
         self._session: Session | None = session
@@ -235,6 +250,8 @@ class _SessionWatch(Watch):
         self._committed: list[SessionTransaction | None] = []
         event.listen(session, "before_commit", self._committing)
         event.listen(session, "after_commit", self._note_commit)
+        if self.transaction is not None:
+            self.transaction.before_commit = self._commit_others
 
     def has_ended(self) -> bool:
         session = self._session
@@ -257,7 +274,29 @@ class _SessionWatch(Watch):
             each = each.parent
         return lambda: all(each in self._committed for each in around)
 
+    def has_other_connections(self) -> bool:
+        return bool(self._others())
+
+    def late_use(self) -> Callable[[], bool]:
+        session = self._session
+        assert session is not None
+        objects: list[Any] = list(session)
+        return lambda: session.in_transaction() or any(inspect(each).modified for each in objects)
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        assert self._session is not None
+
+        def refuse_statements(_session: Session, _transaction: SessionTransaction, connection: Connection) -> None:
+            _listen(connection, "before_cursor_execute", refuse, undo)
+
+        _listen(self._session, "after_begin", refuse_statements, undo)
+        connections = _connections_of(self._session.get_transaction())
+        ended = [_abort(each, self._of_connection.loop, refuse, undo) for each in connections]
+        return all(ended)
+
     def close(self) -> None:
+        if self.transaction is not None:
+            self.transaction.before_commit = None
         if (session := self._session) is not None:
             event.remove(session, "before_commit", self._committing)
             event.remove(session, "after_commit", self._note_commit)
@@ -270,6 +309,23 @@ class _SessionWatch(Watch):
     def _committing(self, session: Session) -> None:
         if not session.in_nested_transaction():
             self.before_commit()
+            if any(_has_failed(each) for each in self._others()):
+                raise Aborted(f"the session's transaction on another bind cannot commit, because {Aborted.why}")
+
+    def _others(self) -> list[Connection]:
+        own = self._of_connection.connection
+        return [each for each in _connections_of(self._root) if each is not own and each.in_transaction()]
+
+    def _commit_others(self) -> None:
+        """SQLAlchemy commits a session's connections in any order, but the one that marks the work as done must be the last.
+
+        Its own commit of the others then finds nothing to do.
+        """
+        for each in self._others():
+            if isinstance(each.get_transaction(), TwoPhaseTransaction):  # it is prepared, so a failure loses nothing
+                continue
+            if each.connection.dbapi_connection is not self._of_connection.connection.connection.dbapi_connection:
+                each.connection.commit()
 
     def _note_commit(self, session: Session) -> None:
         self._committed.append(session.get_nested_transaction() or session.get_transaction())
@@ -286,6 +342,8 @@ class _Ending:
             transaction = open_transactions.get(self.connection) if self.is_active else None
             if transaction is not None and transaction.calls and transaction.is_open() and _has_failed(self.connection):
                 transaction.report_failed()
+            if transaction is not None and transaction.before_commit is not None:
+                transaction.before_commit()
             self._drop(is_commit=True)
             original(self).commit()
             if transaction is not None:
@@ -324,6 +382,20 @@ class _Ending:
             transaction.calls.remove(call)
 
 
+class _Aborting:
+    """Overrides for a connection that is being aborted, which its pool must not give to other work."""
+
+    closed: bool
+    dialect: Any
+
+    def close(self) -> None:
+        with _abort_locks[self]:  # waits for the abort
+            pass
+        if not self.closed and self.dialect.name == "postgresql":
+            original(self).invalidate()
+        original(self).close()
+
+
 class _AsyncClosing:
     def close(self) -> Coroutine[Any, Any, None]:
         """No coroutine function: `async with` calls it in the caller's task, and awaits the result in another."""
@@ -336,6 +408,31 @@ async def _closed(closing: Awaitable[None], cause: object) -> None:
         await closing
     finally:
         _async_close_cause.reset(token)
+
+
+def _connections_of(transaction: SessionTransaction | None) -> set[Connection]:
+    """SQLAlchemy has no public list, and its events would miss a connection that was used before the function's `yield`."""
+    return set() if transaction is None else {entry[0] for entry in list(transaction._connections.values())}
+
+
+def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refuse, undo: ExitStack) -> bool:
+    """See `Watch.abort`. After a rollback, SQLAlchemy would reconnect."""
+    _listen(connection, "before_cursor_execute", refuse, undo)
+    with _abort_locks.setdefault(connection, threading.Lock()):
+        observe(connection, _Aborting)
+        if connection.invalidated or not connection.in_transaction():
+            return True
+        raw = connection.connection.driver_connection
+        if loop is not None and is_from(raw, "asyncpg"):
+            terminate_soon(raw, loop, connection.in_transaction)
+            return True
+        return disconnect(raw)
+
+
+def _listen(target: object, name: str, listener: Callable[..., object], undo: ExitStack) -> None:
+    if not event.contains(target, name, listener):
+        event.listen(target, name, listener)
+        undo.callback(event.remove, target, name, listener)
 
 
 def _observed_savepoint(connection: Connection) -> int | None:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 import sqlite3
-from collections.abc import Iterator
-from contextlib import contextmanager
-from typing import Protocol, TypeVar
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any, Protocol, TypeVar
 from weakref import finalize
 
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
@@ -70,6 +71,19 @@ class SqliteConnection:
 
 
 class _Watch(Watch):
+    """It cannot abort: an interrupted write rolls the transaction back, and nothing would keep later ones from committing."""
+
+    def late_use(self) -> Callable[[], bool]:
+        connection: Any = self.transaction and self.transaction.connection()
+
+        def is_used() -> bool:
+            trace = _traces.get(id(connection))
+            with suppress(sqlite3.ProgrammingError):  # it is closed
+                return trace is not None and connection.in_transaction and trace.thread == threading.get_ident()
+            return False
+
+        return is_used
+
     def close(self) -> None:
         if self.transaction is not None and not self.transaction.is_joined_by_test:
             self.transaction.release()
@@ -80,6 +94,8 @@ class _Trace:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._transaction: Uncommitted | None = None
+        self.thread: int | None = None
+        """The thread of the latest statement."""
 
         def marker() -> None:
             """A SQL function that nothing calls. SQLite frees it when the connection closes."""
@@ -96,6 +112,7 @@ class _Trace:
         return self._transaction
 
     def _executed(self, statement: str) -> None:
+        self.thread = threading.get_ident()
         if self._transaction is not None and (found := _ending(statement)) and not statement.endswith(" rota_mark"):
             if found[1]:  # it may have committed or discarded any of the jobs
                 self._transaction.calls.clear()

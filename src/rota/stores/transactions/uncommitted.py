@@ -112,6 +112,8 @@ class Uncommitted:
         """Whether it is known that the database has confirmed its commit."""
         self.is_joined_by_test = False
         """Whether a test knows it, and releases it at its end."""
+        self.before_commit: Callable[[], None] | None = None
+        """Called last before SQLAlchemy commits it, which it prevents by raising."""
         self._is_open = is_open
         self._pid = os.getpid()
 

@@ -120,8 +120,8 @@ class Transaction(Resource[T]):
         super().__init__(function, find, "job")
         self.is_elsewhere = False
         """Whether the last one was in another database than the store."""
-        self.announced: set[bool] = set()
-        """The values of `is_elsewhere` whose guarantee this process has logged."""
+        self.announced: set[str] = set()
+        """The guarantees that this process has logged."""
 
     if not TYPE_CHECKING:
 

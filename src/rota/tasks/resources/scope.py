@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
@@ -22,7 +23,11 @@ if TYPE_CHECKING:
 else:
     open_transaction = LazyModule("rota.tasks.transactions")
 
+log = logging.getLogger("rota")
+
 _selected: ContextVar[ResourceScope | None] = ContextVar("rota_resource_scope", default=None)
+_MAX_COMMITTED = 16
+"""How many of an attempt's latest transactions are checked for a use after their commit."""
 
 
 class Opened(NamedTuple):
@@ -54,6 +59,10 @@ class ResourceScope:
         """What the transaction commits with. It is set when the work's function has returned."""
         self._declared: Openable | None = None
         """The function of the transaction that is open or opening."""
+        self._open: set[open_transaction.OpenTransaction] = set() if outer is None else outer._open
+        """The transactions of the outermost scope and all scopes in it. So are those of `_committed`."""
+        self._committed: list[open_transaction.OpenTransaction] = [] if outer is None else outer._committed
+        self._is_interrupted = False
         self._is_closed = False
         self._lock = threading.RLock()
         self._opening: dict[Openable, asyncio.Lock] = {}
@@ -86,6 +95,12 @@ class ResourceScope:
     @property
     def in_transaction(self) -> bool:
         return self.transaction is not None and self.transaction.is_open
+
+    def interrupt(self) -> None:
+        """Abort the transactions of an attempt and its steps, unless they end soon. Any thread may call this."""
+        self._is_interrupted = True
+        for transaction in list(self._open):
+            transaction.interrupt()
 
     def transaction_around(self) -> str | None:
         """Return the name of the transaction function that is open in this scope or an outer one."""
@@ -124,11 +139,36 @@ class ResourceScope:
                         seen = failure = await opened.guess.why_commit_is_void(blocking=self.blocking)
                     await opened.entered.exit(seen, f"the resource {resource.name}")
                 else:
-                    self._declared = None
-                    await opened.close(seen, record)
+                    await self._close_transaction(opened, seen, record)
             except BaseException as raised:  # noqa: BLE001  # returned
                 seen = failure = raised
+        if last and self.outer is None and self._committed:
+            self._report_late_use()
         return failure
+
+    def _report_late_use(self) -> None:
+        """The work is recorded as done, so it can no longer fail."""
+        used = next((each for each in self._committed if each.is_used_late()), None)
+        self._committed.clear()
+        if used is not None:
+            job = self.work.attempt.job
+            log.error(
+                "job %s (%s) used %s, or changed one of its objects, after its commit, and such a change is not saved: after "
+                "a step or a hook's `yield`, call get() again, and load or add the object in that new transaction",
+                job.id, job.task, used.name,
+            )  # fmt: skip
+
+    async def _close_transaction(
+        self, transaction: open_transaction.OpenTransaction, error: BaseException | None, record: Record | None
+    ) -> None:
+        self._declared = None
+        try:
+            await transaction.close(error, record)
+        finally:
+            self._open.discard(transaction)
+        if error is None:
+            self._committed.append(transaction)
+            del self._committed[:-_MAX_COMMITTED]
 
     def _next_to_close(self, last: bool) -> Openable | None:
         for resource in reversed(self.opened):
@@ -180,6 +220,9 @@ class ResourceScope:
             self._declared = None
             raise
         self.transaction = transaction
+        self._open.add(transaction)
+        if any(scope._is_interrupted for scope in self._outwards()):
+            transaction.interrupt()
         return transaction
 
     async def _leave(self, error: BaseException | None) -> BaseException | None:

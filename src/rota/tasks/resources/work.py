@@ -33,7 +33,7 @@ class Declared(Openable, Protocol):
     """A `Transaction`, which documents these."""
 
     is_elsewhere: bool
-    announced: set[bool]
+    announced: set[str]
 
 
 class Owner(Protocol):

@@ -1,0 +1,32 @@
+"""Observes an `@app.transaction` that yields no supported connection."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from typing import Any
+
+from rota.stores.transactions.adapter import Refuse, Watch
+from rota.stores.transactions.disconnect import disconnect, uses_libpq
+from rota.stores.transactions.uncommitted import has_failed
+
+
+def watch_unsupported(value: object) -> Watch:
+    """psycopg2 and psycopg turn the commit of an aborted transaction into a rollback, without an error."""
+    if uses_libpq(value):
+        return _LibpqWatch(getattr(value, "connection", value))  # it may be a cursor
+    return Watch()
+
+
+class _LibpqWatch(Watch):
+    def __init__(self, connection: Any) -> None:
+        super().__init__()
+        self._connection = connection
+
+    def has_failed(self) -> bool:
+        return bool(self._connection.closed or has_failed(self._connection))
+
+    def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
+        return disconnect(self._connection)
+
+    def close(self) -> None:
+        self._connection = None

@@ -1,0 +1,77 @@
+"""`Abort`: ends the transaction of work that goes on after an interruption, so that other jobs get its locks."""
+
+from __future__ import annotations
+
+import logging
+import threading
+from contextlib import ExitStack
+from typing import NoReturn
+
+from rota.errors import ResourceError
+from rota.model import Claimed
+from rota.stores.transactions.adapter import Watch
+
+log = logging.getLogger("rota")
+
+_GRACE = 0.5
+"""Seconds in which interrupted work may end its transaction itself, and so keep its connection. A shutdown waits longer."""
+
+
+class Abort:
+    """Acts between `request` and `withdraw`. After that, a pool may have given the connection to other work."""
+
+    def __init__(self, name: str, job: Claimed, watch: Watch, *, is_on_sqlite: bool) -> None:
+        self._name = name
+        self._job = job
+        self._watch: Watch | None = watch
+        self._is_on_sqlite = is_on_sqlite
+        self._lock = threading.Lock()
+        self._undo = ExitStack()
+        self._is_done = False
+
+    def request(self) -> None:
+        """Abort the transaction soon. Any thread may call this, and it does not block."""
+        timer = threading.Timer(_GRACE, self.run)
+        timer.name = "rota-abort"
+        timer.daemon = True
+        try:
+            timer.start()
+        except RuntimeError:  # the process has no thread left
+            self._log_blocked()
+
+    def run(self) -> None:
+        """Abort the transaction now. It blocks."""
+        with self._lock:
+            if self._watch is None or self._is_done:
+                return
+            self._is_done = True
+            try:
+                has_ended = self._watch.abort(self._refuse, self._undo)
+            except Exception as error:  # noqa: BLE001  # each driver has its own
+                self._log_blocked(error)
+                return
+        if has_ended:
+            log.warning("job %s (%s) was interrupted, so %s is disconnected", self._job.id, self._job.task, self._name)
+        else:
+            self._log_blocked()
+
+    def withdraw(self) -> ResourceError | None:
+        """Leave the connection alone from now on. Return an error if the transaction was aborted."""
+        with self._lock:
+            self._watch = None
+            self._undo.close()
+        return self._error() if self._is_done else None
+
+    def _refuse(self, *_: object) -> NoReturn:
+        raise self._error()
+
+    def _error(self) -> ResourceError:
+        return ResourceError(f"{self._name} cannot go on, because its attempt was interrupted: its writes are discarded")
+
+    def _log_blocked(self, error: Exception | None = None) -> None:
+        blocked = "every other write to its SQLite file" if self._is_on_sqlite else "work that needs the rows it has locked"
+        log.error(
+            "job %s (%s) was interrupted, but %s cannot be ended from another thread: %s waits until the task or step "
+            "returns. Use isolated=True to have it killed",
+            self._job.id, self._job.task, self._name, blocked, exc_info=error,
+        )  # fmt: skip
