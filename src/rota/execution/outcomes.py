@@ -44,15 +44,17 @@ def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Rel
     job, task = attempt.job, attempt.task
     if not attempt.is_conflict(error) or task.at_most_once or task.client.app.eager:
         return None
-    max_attempts = min(each.job.max_attempts for each in (attempt, *attempt.others))
-    if (wait := conflict_delay(error, job.looks, max_attempts, task.policy, jitter)) is None:
+    jobs = [each.job for each in (attempt, *attempt.others)]
+    max_attempts = min(each.max_attempts for each in jobs)
+    repeats = max(each.looks for each in jobs)
+    if (wait := conflict_delay(error, repeats, max_attempts, task.policy, jitter)) is None:
         return None
     attempt.stop_clock()
     if attempt.step_run is not None:
         attempt.step_run.close()
     reason = f"its transaction was in conflict with another: {failure_of(error).reason}"
     log.warning("job %s (%s) runs again without using an attempt, because %s", job.id, job.task, reason)
-    return Released(reason, wait, job.looks + 1)
+    return Released(reason, wait, repeats + 1)
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:

@@ -41,6 +41,8 @@ ONLY_POSTGRES = {
     "plain_claim",
     "plain_claim_merged",
     "prune_watches",
+    "shield_jobs",
+    "isolation_level",
     "candidates_chosen",
     "candidates_skipping",
     "claim_skipping",

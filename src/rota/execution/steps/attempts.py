@@ -138,7 +138,7 @@ class StepAttempts:
             run.job.id, run.job.task, call.step, failure_of(error).reason,
         )  # fmt: skip
         if call.blocking:
-            time.sleep(delay / SECOND)
+            time.sleep(delay / SECOND)  # noqa: ASYNC251  # a blocking call must not yield
         else:
             await sleep(delay / SECOND)
         return True

@@ -294,10 +294,10 @@ def release_permits_calls(completions: Sequence[Completion], now: Micros | None)
     return calls
 
 
-def report_params(worker: str, running: Iterable[Report]) -> Params:
+def report_params(worker: str, running: Iterable[Report], *, shielded: bool = False) -> Params:
     """Return the parameters that store the progress of running jobs."""
     by_id = {report.id: (report.claim, report.progress) for report in running if report.progress is not None}
-    return {"worker": worker, "ids": list(by_id), "reports": as_json(by_id)}
+    return {"worker": worker, "shielded": shielded, "ids": list(by_id), "reports": as_json(by_id)}
 
 
 def find_params(where: Filter, limit: int, before: str | None) -> Params:

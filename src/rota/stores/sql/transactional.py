@@ -48,7 +48,7 @@ def finish_steps(
     """
     completions = [own, *others]
     if progress is not None:
-        yield "progress", rows.report_params(worker, [Report(own.id, own.claim, progress)])
+        yield "progress", rows.report_params(worker, [Report(own.id, own.claim, progress)], shielded=True)
     finished: set[str] = set()
     for call in rows.completion_calls(worker, [replace(each, keep=True) for each in completions], now):
         finished.update(row[0] for row in (yield call))

@@ -322,13 +322,14 @@ select id from owned
 
 -- name: progress
 -- Store the progress of running jobs, if their claim is current: [claim, progress] by id. Locked jobs are skipped, so that a
--- heartbeat never waits for a transaction that is finishing one.
+-- heartbeat never waits for a transaction that is finishing one. So are shielded jobs, except with `shielded`.
 update rota_jobs
 set progress = (:reports -> (id::text)) ->> 1
 where id = any(array(
     select id
     from rota_jobs
-    where id in :ids and worker = :worker and claim = ((:reports -> (id::text)) ->> 0)::integer and not {is_shielded}
+    where id in :ids and worker = :worker and claim = ((:reports -> (id::text)) ->> 0)::integer
+      and (:shielded or not {is_shielded})
     for update skip locked
 ))
 
