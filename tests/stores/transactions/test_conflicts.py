@@ -97,7 +97,7 @@ def test_a_step_with_inner_steps_is_repeated_by_another_run(work: Work) -> None:
         await work.step("inner", lambda: work.order(1))
         work.db.get().execute(statements.pop(0))
 
-    job = work.run(lambda: work.step("outer", outer), max_attempts=2)
+    job = work.run(lambda: work.step("outer", outer), max_attempts=2, retry=3600)
     assert (job.status, job.attempt, rows(work.shop)) == ("succeeded", 1, [1, 2])
 
 
