@@ -7,6 +7,7 @@ from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from uuid import UUID
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.ids import is_id
@@ -17,7 +18,7 @@ from rota.admin.counts import all_counts
 from rota.admin.steps.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
-from rota.model import AFTER, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
+from rota.model import AFTER, FINAL, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.model.admin import Retention
 from rota.model.states import WAITING
 from rota.rules.options import MAX_INT32, check_name
@@ -123,6 +124,8 @@ def change(
     else:
         results = iter(store.change(transition, valid, now, only))
     changed = [(refused.get(id) or next(results)) if is_id(id) else Changed(id, None, None) for id in ids]
+    if transition is Transition.RETRY:
+        changed = _explain_outdated(store, changed, only)
     if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
         with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
             streaks.dismiss_jobs(store, dealt_with)
@@ -134,6 +137,17 @@ def change(
                 cancelled = [row.id for row in store.get(cancelled) if row.task not in keeping]
             store.change(Transition.DELETE, cancelled, now)
     return changed
+
+
+def _explain_outdated(store: Store, retries: list[Changed], only: Collection[State]) -> list[Changed]:
+    """Give the reason to each debounced job that a retry has left finished."""
+    states = FINAL.intersection(only or FINAL)
+    refused = [each.id for each in retries if each.after in states and each.after is each.before and not each.refusal]
+    if not refused:
+        return retries
+    debounced = {row.id for row in store.get(refused) if row.debounce_key is not None}
+    why = "another call with its key and replace=True has taken its place: to run these arguments anyway, enqueue them again"
+    return [replace(each, refusal=why) if each.id in debounced else each for each in retries]
 
 
 def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> list[Changed]:

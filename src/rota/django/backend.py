@@ -144,9 +144,14 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         return timing_of(when, zone=settings.TIME_ZONE or "UTC")
 
     def get_result(self, result_id: str) -> Any:
-        """Return a job's result. Raises `TaskResultDoesNotExist` if there is no such job, or it has been pruned."""
+        """Return a job's result. Raises `TaskResultDoesNotExist` if there is no such job, or it has been pruned.
+
+        For a job that a later debounced call has superseded, it is the result of that call.
+        """
         id = str(result_id)
         found = find_job(self.app, self._state.config, id) if is_id(id) else None
+        while found is not None and found[0].superseded_by is not None:
+            found = find_job(self.app, self._state.config, found[0].superseded_by)
         if found is None:
             error = exception("TaskResultDoesNotExist")(result_id)
             error.add_note(

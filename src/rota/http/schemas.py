@@ -54,6 +54,7 @@ JOB = record(
     finished_at=nullable(TIME),
     expires_at=nullable(TIME),
     debounce=nullable(record(replaced=INTEGER, max_run_at=nullable(TIME))),
+    superseded_by=nullable(TEXT),
     took=nullable(NUMBER),
     reason=nullable(TEXT),
     result=ANY,

@@ -208,6 +208,12 @@ class JobRow(Struct, frozen=True):
     """The version of its task that the job began with. `None` means 1, or that it has not begun."""
     cancelled_by: str | None = None
     """The id of the parent whose end cancelled it, if the store keeps that. Releases up to 0.2.0 did not."""
+    debounce_key: str | None = None
+    """The key of a debounced job. Unlike `key`, it stays after the claim."""
+    superseded_by: str | None = None
+    """For a debounced job that was cancelled while it waited to run again: the id of the later job that runs in its place."""
+    outdated: bool = False
+    """Whether this debounced job did not succeed, and cannot be retried because a later call has newer arguments."""
 
     @property
     def expired(self) -> bool:
@@ -298,6 +304,9 @@ FIELDS = {
     "fair": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "sender"),
     "version": Field(_KEPT | Is.CLAIMED, "all"),
     "cancelled_by": Field(Is.FINISHED, None),
+    "debounce_key": Field(_KEPT, None),
+    "superseded_by": Field(Is.FINISHED, "all"),
+    "outdated": Field(Is.FINISHED, None),
 }
 """The fields of `JobRow`, in its order. The stores' column lists and records, and the JSON views, come from this table."""
 

@@ -32,7 +32,8 @@ class Dependency(Struct, frozen=True, gc=False):
 class Link(Struct, frozen=True, gc=False):
     """A stored dependency or step of a job, identified by `job`, `name` and `n`. It is deleted with the job.
 
-    - Under the name `AFTER`, links 1 and up are `NewJob.after` in order, and link 0 is the job's predecessor in its sequence.
+    - Under the name `AFTER`, links 1 and up are `NewJob.after` in order, and link 0 is the job's predecessor in its sequence,
+      or the earlier job with its debounce key.
     - Under any other name, link 0 is a step, which has no parent, and links 1 and up are the jobs that the step enqueued.
     - A link from 1 up without a parent is a signal, or an item of a stream. `rota.rules.steps.names` has their tags.
     """

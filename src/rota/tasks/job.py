@@ -231,8 +231,16 @@ class Job(Generic[R_co]):
 
         Raises `JobNotFound` if the job no longer exists, as when it ends in a state that the app does not retain, and
         `ConfigError` if the call blocks the only event loop on which the job could run.
+
+        If a later debounced call has superseded the job, this waits for that call's job, and returns its handle.
         """
         intervals = self._poll_intervals(timeout)
+        job = self._wait_until_final(intervals)
+        while (successor := job._successor()) is not None:
+            job = successor._wait_until_final(intervals)
+        return job
+
+    def _wait_until_final(self, intervals: Iterator[tuple[float, bool]]) -> Self:
         if not self._reload(committed=True).row.state.final:  # a wait for the caller's own commit would never end
             with self._client.waiter(self.id) as waiter:
                 for interval, must_poll in intervals:
@@ -244,6 +252,16 @@ class Job(Generic[R_co]):
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
         """Async version of `wait`. The name ends in an underscore because `await` is a keyword."""
         intervals = self._poll_intervals(timeout)
+        job = await self._await_until_final(intervals)
+        while (successor := job._successor()) is not None:
+            job = await successor._await_until_final(intervals)
+        return job
+
+    def _successor(self) -> Self | None:
+        id = self.row.superseded_by
+        return None if id is None else type(self)(self._client, id)
+
+    async def _await_until_final(self, intervals: Iterator[tuple[float, bool]]) -> Self:
         if not (await self._client.in_thread(lambda: self._reload(committed=True))).row.state.final:
             with self._client.waiter(self.id) as waiter:
                 for interval, must_poll in intervals:
@@ -252,7 +270,7 @@ class Job(Generic[R_co]):
         return self
 
     def result(self) -> R_co:
-        """Return the task's return value, decoded to its declared type.
+        """Return the task's return value, decoded to its declared type. A superseded job returns that of its successor.
 
         Raises:
 
@@ -262,8 +280,10 @@ class Job(Generic[R_co]):
         - `ResultError` if the stored value does not match the declared type.
         """
         row = self.row if self._row is not None and self._row.state.final else self.refresh().row
+        while row.superseded_by is not None:
+            row = Job[R_co](self._client, row.superseded_by).row
         if not row.state.final:
-            raise WaitTimeout(f"job {self.id} is {row.state}, so it has no result yet: wait() for it first")
+            raise WaitTimeout(f"job {row.id} is {row.state}, so it has no result yet: wait() for it first")
         if row.state is not State.SUCCEEDED:
             when = f" on attempt {row.attempt}" if row.attempt else ""
             raise JobFailed(f"{row.task} {row.state}{when}: {row.reason}")
@@ -498,8 +518,8 @@ class Job(Generic[R_co]):
         step and those saved after it, with their errors, signals and stream items, so they all run again. Add `keep_signals` if
         those signals will not be sent again: the job then receives them a second time.
 
-        Raises `MoveRefused` if it is running, or if another unfinished job has its unique key. Raises `ConfigError` if it has
-        not saved `from_step`.
+        Raises `MoveRefused` if it is running, if another unfinished job has its unique key, or if a later debounced call has
+        newer arguments. Raises `ConfigError` if it has not saved `from_step`.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")
@@ -613,6 +633,8 @@ class Job(Generic[R_co]):
                 yield min(interval, left), interval < _EARLY_POLL
                 interval = min(interval * 1.5, 0.5)
             yield 0.0, True
+            if self.row.superseded_by is not None:
+                raise WaitTimeout(f"job {self.id} was {self.row.reason}, whose work was not done after {seconds:g} s")
             raise WaitTimeout(f"job {self.id} was still {self.row.state} after {seconds:g} s: job.explain() gives the reason")
 
         return intervals()

@@ -49,6 +49,7 @@ def job_record(row: JobRow) -> Record:
         "halt": row.halt,
         "fair": row.fair,
         "version": row.version or 1,
+        "superseded_by": row.superseded_by,
     }
 
 

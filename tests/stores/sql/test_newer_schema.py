@@ -182,6 +182,8 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         # The default and the trigger that only fill in a new column.
         r"|alter table \w+ alter column changed_by set default "
         r"|create trigger rota_(job|link)_changed |create function rota_mark_changed\("
+        # The triggers for jobs with a debounce key, which reject nothing.
+        r"|create trigger rota_debounced_\w+ after |create function rota_track_debounced\("
         # Another source for an id that no process supplies.
         r"|alter table rota_places alter column id (drop identity$|set default )"
         # The trigger that refuses them once they may no longer run.

@@ -98,7 +98,8 @@ def retry_with_followers(
         results.update((each.id, each) for each in commit(partial(run, from_step=step, keep_signals=keep), states, causes))
         batch.clear()
 
-    for _, id, state, keyed in sorted((row.created_at, row.id, row.state, row.key is not None) for row in _rows(store, edges)):
+    by_age = sorted((row.created_at, row.id, row.state, bool(row.key or row.debounce_key)) for row in _rows(store, edges))
+    for _, id, state, keyed in by_age:
         cause = causes.get(id)
         if cause is None and only and state not in only:
             results[id] = Changed(id, state, state)

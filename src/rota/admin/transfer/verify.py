@@ -180,8 +180,9 @@ def _encoded(exported: ExportedJob) -> bytes:
         exported = replace(exported, job=replace(exported.job, waits=None))
     if exported.kept:  # a custom store need not have them
         exported = replace(exported, kept=())
-    if exported.job.cancelled_by:  # nor this
-        exported = replace(exported, job=replace(exported.job, cancelled_by=None))
+    if exported.job.cancelled_by or exported.job.debounce_key:  # nor these fields
+        job = replace(exported.job, cancelled_by=None, debounce_key=None, superseded_by=None, outdated=False)
+        exported = replace(exported, job=job)
     if any(each.cause for each in exported.attempts):  # nor causes
         exported = replace(exported, attempts=tuple(replace(each, cause=None) for each in exported.attempts))
     if exported.start is not None and not exported.start.at_most_once:  # a store without `record_starts` may drop it

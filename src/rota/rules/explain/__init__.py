@@ -192,6 +192,8 @@ def _sentences(
             ]
         case State.RUNNING:
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
+        case State.FAILED | State.CANCELLED if job.outdated:
+            return [_finished(job, now), "A later call with its key has newer arguments, so it cannot be retried."]
         case State.FAILED:
             halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
             advice = f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {job.id}."

@@ -36,7 +36,7 @@ class Wait(Struct, frozen=True):
     broken: str | None = None
     """The id of a parent that had to succeed and did not."""
     predecessor: str | None = None
-    """The id of the unfinished job before it in its sequence."""
+    """The id of the unfinished job before it in its sequence, or with its debounce key."""
     signals: list[str] = []
     """The names of the signals that it waits for."""
     halted_by: str | None = None
@@ -85,7 +85,8 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
         amount = "1 job" if jobs.total == 1 else f"{jobs.open:,} of {jobs.total:,} jobs"
         sentences.append(f"It waits for {amount}{step}{ended}{names}.")
     if wait.predecessor not in (None, wait.halted_by):
-        sentences.append(f"It waits for job {wait.predecessor}, which is before it in the sequence {sequence!r}.")
+        relation = "an earlier call with its key" if sequence is None else f"before it in the sequence {sequence!r}"
+        sentences.append(f"It waits for job {wait.predecessor}, which is {relation}.")
     if (head := wait.halted_by) is not None:
         sentences.append(f"The sequence {sequence!r} is halted, because job {head} failed: {wait.halt_reason}.")
         sentences.append(f"Fix the cause and use rota jobs retry {head}, or skip that job with rota jobs delete {head}.")

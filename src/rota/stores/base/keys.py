@@ -41,6 +41,14 @@ class KeyOperations(KeyStore, Protocol):
 
         A waiting job with the key keeps its id and creation time, takes everything else from `job`, and gets all its attempts
         back. A running job gives up the key, and `job` is added.
+
+        A store that keeps `JobRow.debounce_key` also runs the newest arguments last:
+
+        - An added job waits until the unfinished job with its debounce key has finished.
+        - If that job waits to run again and has no steps, signals or items, it is superseded, by `promote` at the latest: it
+          is cancelled with `superseded_by`, and its followers wait for the added job.
+        - The end of a job makes the earlier failed and cancelled jobs of its debounce key `outdated`.
+        - A retry is refused for an outdated job, and while another job of the debounce key is unfinished.
         """
         ...
 

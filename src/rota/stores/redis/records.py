@@ -87,6 +87,9 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     version: int | None = None
     spared: int | None = None
     cancelled_by: str | None = None
+    debounce_key: str | None = None
+    superseded_by: str | None = None
+    outdated: bool | None = None
 
 
 Texts = list[str] | None

@@ -39,9 +39,9 @@ coalesce({new.run_at}, :now + {new.delay})
 case when coalesce({new.run_at} - :now, {new.delay}) > 0 then 'scheduled' else 'queued' end
 
 -- fragment: insert_jobs
-insert into rota_jobs ({given_columns}, due, state, created_at, expires_at, replaced, max_due)
+insert into rota_jobs ({given_columns}, due, state, created_at, expires_at, replaced, max_due, debounce_key)
 select {new.given_columns}, {new_due}, {new_state}, :now, coalesce({new.expires_at}, {new.expires} + {new_due}),
-       case when {new.replace} then 0 end, :now + {new.max_delay}
+       case when {new.replace} then 0 end, :now + {new.max_delay}, case when {new.replace} then {new.key} end
 from {each_job}
 
 -- fragment: plain_columns
@@ -73,10 +73,14 @@ case when (waits > 0 or listening) and due = :never then coalesce(not_before, cr
 halt and state = 'failed'
 
 -- fragment: requeue_finished
--- A halted job returns to its place, where its successor's link is still open.
-insert into rota_jobs ({requeued_columns}, due, state, created_at, claim, excused, reason, version, sequence, ticket, awaited)
+-- A halted job returns to its place, where its successor's link is still open. A debounced job takes its key again, unless
+-- another job of that key is unfinished.
+insert into rota_jobs ({requeued_columns}, due, state, created_at, claim, excused, reason, version, sequence, ticket, awaited,
+                       key, debounce_key)
 select {requeued_columns}, :now, 'queued', created_at, claim, claim, reason, version, case when {is_halted} then sequence end,
-       case when {is_halted} then ticket end, case when {is_halted} then true end
-from rota_history
-where id in :ids
+       case when {is_halted} then ticket end, case when {is_halted} then true end, coalesce(key, debounce_key), debounce_key
+from rota_history as h
+where id in :ids and outdated is not true
+  and (debounce_key is null or (select true from rota_jobs where debounce_key = h.debounce_key and task = h.task limit 1) is null)
+order by case when debounce_key is not null then created_at end desc, id
 on conflict do nothing

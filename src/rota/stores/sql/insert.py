@@ -16,7 +16,7 @@ from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.keys import lasting
-from rota.stores.sql.keys.debounce import replace_steps
+from rota.stores.sql.keys.debounce import follow_predecessor_steps, replace_steps
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:
@@ -125,6 +125,7 @@ def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[
     while (holder := (yield from replace_steps(job, calls, now, callers=lock))) is None:
         [inserted] = yield from add_steps([job], now)
         if not inserted.existed:  # otherwise a concurrent call took the key first
+            yield from follow_predecessor_steps(job, now, callers=lock)
             return inserted
     return Inserted(holder, existed=True)
 

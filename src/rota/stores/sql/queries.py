@@ -107,7 +107,7 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
         "claimed": claimed,
         "candidate": claimed,
         "given": copied(Is.GIVEN, *linked),
-        "requeued": copied(Is.GIVEN | Is.FINISHED, "sequence"),
+        "requeued": copied(Is.GIVEN | Is.FINISHED, "sequence", "key"),
         "replaced": copied(Is.REPLACED),
         "kept": copied(Is.UNFINISHED | Is.FINISHED, "state", "due", "reason", "sequence"),
         "loaded_unfinished": copied(Is.UNFINISHED, "state", "held_by", "halt", "listening"),

@@ -102,6 +102,8 @@ class EveryField:
     def test_a_transfer_keeps_each_field(self, store: Store, state: State) -> None:
         having(store, "pin_version", "dump")
         names = set(fields(Is.FINISHED if state.final else Is.UNFINISHED)) - {"id", "state", "held_by", "waits", "worker"}
+        if not getattr(store, "built_in", False):
+            names -= {"debounce_key", "superseded_by", "outdated"}
         values = {name: sample(name) for name in names}
         values.update(worker=join(store), waits=None if state.final else 0)
         job = exported(state, **values)

@@ -54,9 +54,10 @@ def exit_with_outcome(
 ) -> None:
     """Wait for the job and report how it ended: as JSON with these further fields, or else on stderr."""
     try:
-        job.wait(timeout)
+        job = job.wait(timeout)
     except WaitTimeout:
-        job.refresh()
+        while (successor := job.refresh().row.superseded_by) is not None:
+            job = app.get(successor)
     except JobNotFound as error:
         raise JobNotFound(
             f"job {job.id} is gone, so its outcome is unknown: it was deleted, or its app does not retain it. "

@@ -16,8 +16,9 @@ from rota.rules.dependencies import ABANDONED, DELETED, cancel_reason
 from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Call
 from rota.stores.sql.batches.items import start_calls
-from rota.stores.sql.database import Database, Run, Send
+from rota.stores.sql.database import Database, Run, Send, run_steps
 from rota.stores.sql.dependencies.links import NewLink, links_json, new_link
+from rota.stores.sql.keys.debounce import supersede_steps
 from rota.stores.sql.messages.envelopes import hand_over
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.transitions import cancel_waiting
@@ -74,14 +75,31 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
         for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit})
     ]
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
-    counted, relinked = _count(send, [each for each in pending if each.stage == "ended"], now)
+    ended, redirected = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
+    counted, relinked = _count(send, ended, now)
     stopped = _cancel_children(run, [each.link for each in pending if each.stage == "abandoned" and each.link.parent], now)
-    opened = _open(run, [each.link for each in pending if each.stage == "new"] + stopped + relinked)
+    opened = _open(run, [each.link for each in pending if each.stage == "new"] + stopped + relinked + redirected, now)
     _delete_orphans(run, {link.job for link in stopped})
     done = Settlement(counted.links + opened, counted.queued)
     notify: list[Call] = [("notify", {})] if counted.links or stopped else []
     more = bool(commit([*notify, ("links_pending", {})])[-1])
     return done, more, more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
+
+
+def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending], list[NewLink]]:
+    """Split ended links into those to count, and those that must lead to the successor of a superseded parent."""
+    cancelled = {each.link.parent for each in ended if each.link.name == AFTER and each.outcome is State.CANCELLED}
+    if not cancelled:
+        return ended, []
+    successors = {row[0]: row[1] for row in run("superseded", {"ids": list(cancelled)})}
+    to_count: list[_Pending] = []
+    redirected: list[NewLink] = []
+    for each in ended:
+        if each.link.n > 0 and each.link.parent in successors:
+            redirected.append(each.link._replace(parent=successors[each.link.parent]))
+        else:
+            to_count.append(each)
+    return to_count, redirected
 
 
 def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[Settlement, list[NewLink]]:
@@ -146,8 +164,11 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
     return [link for link in links if link.parent not in busy]
 
 
-def _open(run: Run, links: Sequence[NewLink]) -> int:
-    """Mark the parents of these links as awaited, or copy their outcomes. Return how many links had no locked parent."""
+def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
+    """Mark the parents of these links as awaited, or copy their outcomes. Return how many links had no locked parent.
+
+    The predecessor of a debounced job is superseded if it waits to run again.
+    """
     if not links:
         return 0
     parents = {link.parent for link in links}
@@ -155,6 +176,8 @@ def _open(run: Run, links: Sequence[NewLink]) -> int:
     if predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
         awaited.update(id for (id,) in run("lock_halted", {"ids": predecessors}))
     run("put_links", {"entries": links_json(links, awaited), "count": False})
+    if locked_predecessors := [link.parent for link in links if link.n == 0 and link.parent in awaited]:
+        run_steps(run, supersede_steps(locked_predecessors, now))
     busy = {id for (id,) in run("unfinished_ids", {"ids": list(parents - awaited)})} if parents != awaited else set()
     return sum(link.parent not in busy for link in links)
 

@@ -1,4 +1,4 @@
-"""Debounce in SQL: a new job overwrites the waiting job that has its key."""
+"""Debounce in SQL: a new job overwrites the waiting job that has its key, and never runs before an earlier job of that key."""
 
 from __future__ import annotations
 
@@ -44,3 +44,36 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
         yield call
     yield "notify_enqueued", {}
     return str(id)
+
+
+def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) -> Steps[None]:
+    """Make a job that was just inserted supersede the earlier job of its key, or else wait until that job has finished.
+
+    The caller's transaction only stores the link, because its locks would stall the workers. `promote` does the rest.
+    """
+    found = yield "debounced_predecessor", {"task": job.task, "key": job.key, "job_id": job.id}
+    if not found:
+        return
+    [[predecessor, is_running]] = found
+    if not (is_running or callers):
+        locked = yield "await_unlocked", {"ids": [predecessor]}
+        if locked and (yield from supersede_steps([predecessor], now)):
+            return
+    yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
+    yield "count_waits", {"ids": [job.id]}
+    yield "begin_waiting", {"ids": [job.id]}
+
+
+def supersede_steps(locked: list[str], now: Micros | None) -> Steps[bool]:
+    """Cancel those of these jobs whose work a later debounced job will do. Return whether there were any."""
+    found = yield "debounced_successors", {"ids": locked}
+    successors = {id: successor for id, successor in found if successor is not None}
+    if not successors:
+        return False
+    if partitions := (yield "last_held_by", {"ids": list(successors)}):
+        yield "recheck_partitions", {"partitions": as_json(sorted(set(map(tuple, partitions)))), "now": now}
+    for id, successor in successors.items():
+        yield "redirect_followers", {"job_id": id, "successor": successor}
+        yield "finalize", {"ids": [id], "state": "cancelled", "reason": f"superseded by job {successor}", "now": now}
+        yield "set_superseded_by", {"job_id": id, "successor": successor}
+    return True

@@ -3,9 +3,10 @@
 -- name: lock_debounced
 -- Lock the other job that has this unique key, and return it with the partition that released it, if any. A job that may
 -- have steps counts as running: they belong to its arguments. An item that leads a full batch returns its context.
+-- A resent insert finds nothing, because it must not replace a later call.
 update rota_jobs
 set key_waiting = true
-where key = :key and task = :task and id <> :job_id
+where key = :key and task = :task and (select true from rota_jobs where id = :job_id) is null
 returning id || '', worker is not null or (claim > 0 and waits is not null), created_at + 0, coalesce(not_before, due),
           case when state = 'queued' then held_limit end, held_key || '', case when leads then context end, :now
 
@@ -20,9 +21,42 @@ set ({replaced_columns}) = (select {new.replaced_columns} from {each_job}),
     due = case when waits > 0 then due else :run_at end, not_before = case when waits > 0 then :run_at end,
     state = case when :run_at > :now or waits > 0 then 'scheduled' else 'queued' end, expires_at = :expires_at, max_due = :max_due,
     replaced = coalesce(replaced, 0) + :number, excused = claim, looks = 0, losses = 0, spared = null, reason = null,
-    version = null, held_limit = null, held_key = null, leads = null
+    version = null, held_limit = null, held_key = null, leads = null, debounce_key = key
 where id = :job_id
 
 -- name: holder
 -- The unfinished job of a task that has this unique key.
 select id from rota_jobs where key = :key and task = :task
+
+-- name: debounced_predecessor
+-- The earlier unfinished job with the key of a debounced job that was just inserted, and whether it is running. A resent insert
+-- finds none.
+select id || '', worker is not null
+from rota_jobs
+where debounce_key = :key and task = :task and key is null
+  and (select claim = 0 and waits is null from rota_jobs where id = :job_id)
+order by created_at desc, id desc
+limit 1
+
+-- name: link_predecessor
+-- Link a new job to its predecessor. `promote` opens the link, so that the sender does not lock a running job.
+insert into rota_links (job, name, n, parent, is_strict, output, stage) values (:successor, '', 0, :job_id, false, false, 'new')
+
+-- name: debounced_successors
+-- Those of these debounced jobs that wait to run again and have saved nothing, each with the later job that has its key, or null.
+select id, (select id from rota_jobs where key = j.debounce_key and task = j.task and debounce_key || '' = key)
+from rota_jobs as j
+where id in :ids and debounce_key || '' is not null and key is null and worker is null
+  and (select true from rota_links where job = j.id and name > '' limit 1) is null
+
+-- name: redirect_followers
+-- Make the followers of a job wait for its successor instead.
+update rota_links set parent = :successor, stage = 'new' where parent = :job_id and n > 0 and stage || '' in ('new', 'open')
+
+-- name: set_superseded_by
+-- Record the successor of a job that was just cancelled.
+update rota_history set superseded_by = :successor || '', outdated = true where id = :job_id
+
+-- name: superseded
+-- Those of these jobs that were superseded, each with its successor.
+select id, superseded_by from rota_history where id in :ids and superseded_by is not null

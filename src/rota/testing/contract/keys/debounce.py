@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Inserted, NewJob, State
+from rota.model import Claimed, Dependency, Inserted, NewJob, State, Transition
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, OUTCOMES, claim, everything, finish, having, join, new, put, row, running
+from rota.testing.contract.helpers import NOW, OUTCOMES, change, claim, everything, finish, having, join, new, put, row, running
 
 
 def _job(store: Store, number: int, **options: Any) -> NewJob:
@@ -23,7 +23,78 @@ def _call(store: Store, number: int, now: Micros = NOW, **options: Any) -> Inser
     return store.insert([_job(store, number, **options)], now)[0]
 
 
+def _running_call(store: Store, worker: str) -> Claimed:
+    if row(store, _call(store, 1).id).debounce_key is None:
+        pytest.skip("the store does not keep debounce_key")
+    [claimed] = claim(store, worker)
+    return claimed
+
+
+def _promote_and_claim(store: Store, worker: str, now: Micros = NOW) -> list[Claimed]:
+    while store.promote(10, now).settled:
+        pass
+    return claim(store, worker, now=now)
+
+
 class Debounce:
+    @pytest.mark.parametrize("outcome", ["again", "snoozed", "released", "worker left"])
+    def test_a_job_that_comes_back_is_superseded_by_a_call_during_its_run(self, store: Store, outcome: str) -> None:
+        worker, other = join(store), join(store)
+        first = _running_call(store, worker)
+        second = _call(store, 2)
+        assert _promote_and_claim(store, other) == []
+        if outcome == "worker left":
+            store.leave(worker, NOW)
+        else:
+            finish(store, worker, first, OUTCOMES[outcome])
+        assert [job.id for job in _promote_and_claim(store, other)] == [second.id]
+        old = row(store, first.id)
+        assert (old.state, old.superseded_by, old.reason) == (State.CANCELLED, second.id, f"superseded by job {second.id}")
+
+    def test_a_call_supersedes_a_waiting_retry_and_takes_over_its_followers(self, store: Store) -> None:
+        worker = join(store)
+        first = _running_call(store, worker)
+        early, late = (new(after=(Dependency(first.id),)) for _ in range(2))
+        put(store, early)
+        finish(store, worker, first, OUTCOMES["again"])
+        assert _call(store, 2).id == row(store, first.id).superseded_by
+        put(store, late)
+        [second] = _promote_and_claim(store, worker)
+        finish(store, worker, second, OUTCOMES["succeeded"])
+        assert {job.id for job in _promote_and_claim(store, worker)} == {early.id, late.id}
+
+    def test_a_call_during_a_run_keeps_its_delay_and_waits_even_if_another_was_cancelled(self, store: Store) -> None:
+        worker = join(store)
+        first = _running_call(store, worker)
+        change(store, Transition.CANCEL, _call(store, 2).id)
+        _call(store, 3)
+        assert _promote_and_claim(store, worker) == []
+        _call(store, 4, delay=SECOND)
+        finish(store, worker, first, OUTCOMES["failed"])
+        assert _promote_and_claim(store, worker) == []
+        assert [job.args for job in _promote_and_claim(store, worker, NOW + SECOND)] == ['{"n":4}']
+
+    def test_only_the_last_call_can_be_retried_even_after_it_is_gone(self, store: Store) -> None:
+        worker = join(store)
+        first = _running_call(store, worker)
+        finish(store, worker, first, OUTCOMES["failed"])
+        second = _running_call(store, worker)
+        assert change(store, Transition.RETRY, first.id).after is State.FAILED
+        finish(store, worker, second, OUTCOMES["failed"])
+        assert [each.after for each in store.change(Transition.RETRY, [first.id, second.id], NOW)] == ["failed", "queued"]
+        assert _call(store, 3).id == second.id
+        finish(store, worker, claim(store, worker)[0], OUTCOMES["succeeded"], keep=False)
+        assert change(store, Transition.RETRY, first.id).after is State.FAILED
+
+    def test_a_call_that_is_sent_again_does_not_replace_a_later_one(self, store: Store) -> None:
+        worker = join(store)
+        finish(store, worker, _running_call(store, worker), OUTCOMES["succeeded"])
+        put(store, job := _job(store, 2))
+        claim(store, worker)
+        later = _call(store, 3)
+        assert put(store, job) == [Inserted(job.id)]
+        assert (row(store, later.id).args, row(store, job.id).waits) == ('{"n":3}', None)
+
     def test_the_last_call_wins_and_restarts_the_delay(self, store: Store) -> None:
         first = _call(store, 1, delay=5 * SECOND, context='{"a":1}')
         second = _call(store, 2, NOW + SECOND, delay=5 * SECOND, queue="other", priority=3, max_attempts=9)

@@ -217,6 +217,17 @@ function Links.remove(id, field, link)
   end
 end
 
+-- Make a link that is not counted yet wait for another parent.
+function Links.redirect(id, field, link, parent)
+  Links.unfollow(link[PARENT], id, field)
+  link[PARENT] = parent
+  Links.set_outcome(id, field, link)
+  call('ZADD', Links.followers_key(parent), 0, id .. field)
+  call('HSET', AWAITED, parent, 1)
+  any_awaited = true
+  Links.add_work(ARM, id, field)
+end
+
 -- Call `visit(field, link)` for each link of a job.
 function Links.each(id, visit)
   local found = call('HGETALL', Links.key(id))

@@ -6,8 +6,7 @@ local Settle = {}
 
 -- The same as `rota.rules.dependencies.cancel_reason`.
 function Settle.cancel_reason(link)
-  local id, reason = link[PARENT], link[LINK_REASON]
-  local parent = table.concat({id:sub(1, 8), id:sub(9, 12), id:sub(13, 16), id:sub(17, 20), id:sub(21)}, '-')
+  local parent, reason = canonical_id(link[PARENT]), link[LINK_REASON]
   local summary = 'dependency ' .. parent .. (link[OUTCOME] == 'failed' and ' failed' or ' was cancelled')
   if not reason or reason == '' or reason == 'cancelled' then return summary end
   local cause = reason:match('^dependency %S+ was cancelled: (dependency %S+ failed.*)')
@@ -79,6 +78,11 @@ function Settle.count_link(id, field)
     local woken = Settle.wake(id, job)
     save(id, job)
     return woken
+  end
+  local cancelled = link[OUTCOME] == 'cancelled' and field ~= Links.field('', 0) and load(link[PARENT])
+  if cancelled and cancelled[SUPERSEDED_BY] then
+    Links.redirect(id, field, link, (cancelled[SUPERSEDED_BY]:gsub('-', '')))
+    return false
   end
   if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
     if job[STATE] ~= 'running' then job[CANCELLED_BY] = link[PARENT] end

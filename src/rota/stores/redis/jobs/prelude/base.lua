@@ -52,6 +52,7 @@ local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33
 local START_CLAIM, AT_MOST_ONCE = 34, 35
 local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
+local DEBOUNCE_KEY, SUPERSEDED_BY, OUTDATED = 45, 46, 47
 
 -- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
 -- a longer record of an attempt, and deletes the texts with the job.
@@ -102,6 +103,9 @@ local function call_batched(command, key, members)
     call(command, key, unpack(members, at, math.min(at + UNPACK_BATCH - 1, #members)))
   end
 end
+
+-- Return a job id in its usual form, with dashes.
+local function canonical_id(id) return table.concat({id:sub(1, 8), id:sub(9, 12), id:sub(13, 16), id:sub(17, 20), id:sub(21)}, '-') end
 
 local function job_key(id) return base .. ':job:' .. id end
 

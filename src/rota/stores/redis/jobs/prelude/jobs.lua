@@ -26,7 +26,7 @@ end
 
 -- Whether a job's success can be appended to it. A fairness key and a batch matter only until it is claimed.
 local function runs_plain(job)
-  return not (job[KEY] or job[PARTITION] or job[PERMITS])
+  return not (job[KEY] or job[DEBOUNCE_KEY] or job[PARTITION] or job[PERMITS])
     and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[TASK_VERSION])
     and job[ARGS] ~= true and job[CONTEXT] ~= true and job[REASON] ~= true and job[PROGRESS] ~= true
 end
@@ -113,6 +113,34 @@ local function index_version(id, job, waiting)
   end
 end
 
+-- The newest arguments of a debounce key run last; see `rota.stores.base.keys`.
+local Debounce = {}
+
+-- The set of the jobs with this job's debounce key that have not succeeded and are not outdated.
+function Debounce.set_key(job) return base .. ':debounced:' .. job[TASK] .. '\0' .. job[DEBOUNCE_KEY] end
+
+-- Return the id and record of the unfinished job with the debounce key of a new or finished job.
+function Debounce.unfinished(job)
+  for _, id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
+    local other = load(id)
+    if other and not FINAL[other[STATE]] then return id, other end
+  end
+end
+
+-- Mark the finished jobs that came before this ending job as outdated.
+function Debounce.outdate_earlier(id, job)
+  for _, other_id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
+    local other = load(other_id)
+    if not other or other[STATE] == 'succeeded' then -- release 0.5.0 does not update the set
+      call('SREM', Debounce.set_key(job), other_id)
+    elseif FINAL[other[STATE]] and (other[CREATED] < job[CREATED] or (other[CREATED] == job[CREATED] and other_id < id)) then
+      other[OUTDATED] = true
+      save(other_id, other)
+      call('SREM', Debounce.set_key(job), other_id)
+    end
+  end
+end
+
 -- Remove a job from its state index; `index_job` adds it to the index of its new state. Between the two calls its state, due
 -- time, priority, queue, worker, version and partition may change. Save the job afterwards.
 local function unindex_job(id, job)
@@ -146,6 +174,7 @@ local function index_job(id, job)
   indexed[id] = true
   local state = job[STATE]
   count(job, 1)
+  if job[DEBOUNCE_KEY] then call((state == 'succeeded' or job[OUTDATED]) and 'SREM' or 'SADD', Debounce.set_key(job), id) end
   if job[TASK_VERSION] then index_version(id, job, state ~= 'running' and not FINAL[state]) end
   if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
   if job[BATCH] and state ~= 'running' and not FINAL[state] then
@@ -219,6 +248,10 @@ local function delete_job(id, job, outcome, result, reason)
   end
   if Unread.is_possible(job) then Unread.report(id, job, true) end
   if job[LINKED] then Links.delete_all(id) end
+  if job[DEBOUNCE_KEY] then
+    if not FINAL[job[STATE]] then Debounce.outdate_earlier(id, job) end
+    call('SREM', Debounce.set_key(job), id)
+  end
   drop_key(id, job)
   remove(ALL, id)
   job_cache[id], unsaved[id] = false, nil
@@ -258,6 +291,7 @@ end
 local function finish_job(id, job, state, reason, took)
   unindex_job(id, job)
   release_key(job)
+  if job[DEBOUNCE_KEY] then Debounce.outdate_earlier(id, job) end
   Links.end_workflow(id, job, state, job[RESULT], reason)
   if Unread.is_possible(job) then Unread.report(id, job, false) end
   set_text(id, job, REASON, reason)
@@ -266,6 +300,23 @@ local function finish_job(id, job, state, reason, took)
   job[START_CLAIM], job[AT_MOST_ONCE] = nil, nil
   index_job(id, job)
   save(id, job)
+end
+
+-- Cancel a job whose work its successor will do, unless it is running or has saved anything. Returns whether it was cancelled.
+function Debounce.supersede(id, job, successor)
+  local predecessor_field = Links.field('', 0)
+  if job[STATE] == 'running' then return false end
+  for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
+    if Links.name(field) ~= '' then return false end
+  end
+  for _, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, -1)) do
+    local follower, field = member:sub(1, 32), member:sub(33)
+    local link = field ~= predecessor_field and Links.load(follower, field)
+    if link and not link[OUTCOME] then Links.redirect(follower, field, link, successor) end
+  end
+  job[SUPERSEDED_BY], job[OUTDATED] = canonical_id(successor), true
+  finish_job(id, job, 'cancelled', 'superseded by job ' .. job[SUPERSEDED_BY])
+  return true
 end
 
 -- Requeue a running job and save it. It is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait` of
@@ -280,4 +331,7 @@ local function requeue(id, job, reason, wait, listens)
   if wait == -1 and (listens or (job[WAITS] or 0) > 0) then Links.make_waiting(job) end
   index_job(id, job)
   save(id, job)
+  if not job[DEBOUNCE_KEY] then return end
+  local successor = key_holder({[TASK] = job[TASK], [KEY] = job[DEBOUNCE_KEY]})
+  if successor and successor ~= id and load(successor)[DEBOUNCE_KEY] then Debounce.supersede(id, job, successor) end
 end

@@ -27,6 +27,7 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
   local waiting = Links.is_waiting(job)
   if job[BATCH] then Batches.note_item(id, job) end -- it may have led a batch that is still full
   unindex_job(id, job)
+  job[DEBOUNCE_KEY] = job[KEY]
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
   local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
   job[DUE], job[EXACT] = due > now and due or math.min(due, job[DUE]), new[EXACT]
@@ -45,6 +46,15 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
   return id
 end
 
+-- Make a new, unindexed job supersede the earlier job of its key, or else wait until that job has finished.
+function Debounce.follow_predecessor(id, job)
+  local predecessor_id, predecessor = Debounce.unfinished(job)
+  if not predecessor or Debounce.supersede(predecessor_id, predecessor, id) then return end
+  require_version(WORKFLOWS_VERSION)
+  Dependencies.link_parent(id, job, '', 0, predecessor_id, false, false)
+  Links.make_waiting(job)
+end
+
 -- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
@@ -60,13 +70,18 @@ local function add_one(new)
   job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
   job[EXPIRES] = expires_at or expires and job[DUE] + expires
   job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
+  job[DEBOUNCE_KEY] = replace and key or nil
   local taken = key_holder(job)
   if taken and replace then taken = replace_holder(taken, job, replace, args, context, not expires_at and expires, max_delay) end
   if taken then return taken end
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
   job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
-  if after or sequence then Dependencies.link_new_job(id, job, after, sequence) end
+  if after or sequence then
+    Dependencies.link_new_job(id, job, after, sequence)
+  elseif job[DEBOUNCE_KEY] then
+    Debounce.follow_predecessor(id, job)
+  end
   acquire_key(id, job)
   if key and key_for then Lasting.put(task, key, id, now, key_for < NEVER and now + key_for or nil) end
   if key then add(KEY_INDEX, 0, key_member(key, id)) end
