@@ -71,8 +71,6 @@ class Run:
     reply: Reply | None = None
     """The reply that reserved its start time."""
     misses: int = 0
-    usual_wait: float = 0.0
-    """What its worker's earlier waits for the store before a start add to its tolerance."""
     returned: bool = False
     abandoned: bool = False
     """Whether a timeout or a shutdown may have ended its attempt first."""
@@ -321,4 +319,4 @@ def _tolerance(bucket: Bucket, run: Run, replies: set[Reply]) -> float:
     own = run.reply
     assert own is not None
     latency = min(each.latency + (own.at - each.at) / 1000 for each in replies if each.link is own.link and each.at <= own.at)
-    return bucket.tolerance * 2 ** max(0, run.misses - 1) + min(latency, 0.5) + run.usual_wait
+    return bucket.tolerance * 2 ** max(0, run.misses - 1) + min(latency, 0.5)

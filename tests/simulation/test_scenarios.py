@@ -218,7 +218,7 @@ def test_a_backlog_drains_at_the_rate(latency: float) -> None:
             world.enqueue("paced", 0)
         world.start_worker(8)
         world.settle()
-        assert world.promises.runs[-1].at - world.promises.runs[0].at == pytest.approx(0.99, abs=0.02 + 5 * latency)
+        assert world.promises.runs[-1].at - world.promises.runs[0].at == pytest.approx(0.99 * 1.025, abs=0.02 + 5 * latency)
 
     World("rate", 1).check(scenario)
 

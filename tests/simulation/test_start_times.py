@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from itertools import pairwise
+from statistics import median
 
 import pytest
 
@@ -40,9 +41,11 @@ def test_the_wait_for_a_slot_does_not_count_toward_a_timeout() -> None:
     World("plain", 0).check(scenario)
 
 
-@pytest.mark.parametrize(("usual", "third", "claims"), [(0.06, 0.06, 15), (0.0, 0.8, 20)], ids=["always slow", "one stall"])
+@pytest.mark.parametrize(
+    ("usual", "third", "start_times"), [(0.06, 0.06, 15), (0.0, 0.8, 20)], ids=["always slow", "one stall"]
+)
 def test_slow_records_of_starts_cause_no_burst_and_waste_few_start_times(
-    monkeypatch: pytest.MonkeyPatch, usual: float, third: float, claims: int
+    monkeypatch: pytest.MonkeyPatch, usual: float, third: float, start_times: int
 ) -> None:
     monkeypatch.setitem(TASKS, "once", {"at_most_once": True, "rate": "10/s"})
 
@@ -57,6 +60,32 @@ def test_slow_records_of_starts_cause_no_burst_and_waste_few_start_times(
         runs = world.promises.runs
         assert sorted(run.id for run in runs) == sorted(ids)
         assert min(later.at - run.at for run, later in pairwise(runs)) > 0.09
-        assert 10 < sum(run.claim for run in runs) <= claims  # a job that misses its time is claimed again
+        assert runs[-1].at - runs[0].at < 0.1 * start_times
+
+    World("once", 0).check(scenario)
+
+
+@pytest.mark.parametrize(
+    ("rate", "quota", "period", "longest_wait"), [("10/m", 10, 60, 0.4), ("5/s", 5, 1, 0.018), ("100/s", 100, 1, 0.015)]
+)
+def test_a_rate_that_equals_the_quota_keeps_it_and_uses_it(
+    monkeypatch: pytest.MonkeyPatch, rate: str, quota: int, period: int, longest_wait: float
+) -> None:
+    monkeypatch.setitem(TASKS, "once", {"at_most_once": True, "rate": rate})
+
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float:
+            return longest_wait * world.random.random() ** 4 if (call, message) == ("record_starts", "replies") else 0.0
+
+        for _ in range(quota + min(quota, 30)):
+            world.enqueue("once", 0)
+        for _ in range(2):
+            world.start_worker(8).script = script
+        world.kernel.sleep(period)
+        world.settle()
+        starts = [run.at for run in world.promises.runs]
+        windows = [later - first for first, later in zip(starts, starts[quota:], strict=False)]
+        assert min(windows) > period
+        assert period / median(windows) >= 0.97
 
     World("once", 0).check(scenario)

@@ -108,8 +108,6 @@ class World(logging.Handler):
         self.app = self._declare(Rota("memory://", history=False), None)
         self._stopped: set[Link] = set()
         self._options: dict[Link, dict[str, Any]] = {}
-        self._started: dict[Link, Worker] = {}
-        """Like `workers`, with those that are stopping."""
         self._saved: set[tuple[str, str]] = set()
         """The job id and the name of each step that has returned."""
         self._served: list[tuple[Link, Run]] = []
@@ -153,7 +151,6 @@ class World(logging.Handler):
         self.workers[link] = worker = Worker(app, name=name, lease=LEASE, **options)
         slots = concurrency if isinstance(concurrency, dict) else {None: concurrency}
         self.promises.bounds[link] = Bounds(slots, options.get("prefetch"))
-        self._started[link] = worker
         self.kernel.spawn(link.process, worker.start)
         return link
 
@@ -524,7 +521,6 @@ class World(logging.Handler):
         leader = next(run for run in runs if run.id == current_job().id)
         for run in runs:
             run.reply, run.misses = leader.reply, leader.misses
-            run.usual_wait = self._started[link]._slots._record_waits[current_job().task].tolerance
         if current_job().attempt <= self.throttled:
             for run in runs:
                 self.promises.ended(run)

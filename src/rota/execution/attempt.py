@@ -25,6 +25,7 @@ from rota.execution.attempt_error import NO_ERROR, AttemptError
 from rota.execution.batches.call import BatchCall
 from rota.execution.conflicts import ConflictGuard, Shield
 from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spendable
+from rota.execution.limits.start_times import wait_after_resource
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
 from rota.execution.stacks import stack_of
@@ -196,8 +197,10 @@ class Attempt:
         """When the task function started, from `monotonic_ns`."""
         self.started_at = started_at
         """The same as a timestamp."""
-        self.start_by = None if job.expires_in is None else monotonic() + job.expires_in / SECOND
+        self.start_by: float | None = None
         """When the job expires unless it has started, from `monotonic`."""
+        if job.expires_in is not None:
+            self.start_by = monotonic() + job.expires_in / SECOND
         self.ended: int | None = None
         self.deadline: float | None = None
         self.ending_until = 0.0
@@ -371,7 +374,15 @@ class Attempt:
         self.units = replace(self.units or NO_UNITS, paid=paid)
 
     def reserve(self, reservation: Reservation) -> None:
+        """Set or update the reservation. The wait for its start time does not count toward the timeout."""
         self.reservation = reservation
+        if self.deadline is not None:
+            self.deadline += max(0.0, reservation.start_at - monotonic())
+
+    async def wait_after_resource(self, *, blocking: bool) -> None:
+        """Keep to the task's rate limits after a wait for a resource, which other jobs may have shared."""
+        if self.reservation is not None and self.reservation.ready_at is not None:
+            await wait_after_resource(self, blocking=blocking)
 
     def send_start(self) -> None:
         """Note that the store is about to be asked to record the start."""
@@ -387,7 +398,8 @@ class Attempt:
 
     def start_clock(self, timed: bool = True, overseer: Overseer | None = None) -> None:
         """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
-        self.started, self.overseer = monotonic_ns(), overseer
+        self.started = monotonic_ns()
+        self.overseer = overseer
         if timed and (timeout := self.timeout) is not None:
             self.deadline = monotonic() + timeout / SECOND
 
@@ -603,6 +615,10 @@ class Attempt:
                 self.progress = value
             case "spent":
                 self.note_spent(value)
+            case "paid":
+                self.note_paid(value)
+            case "reservation":
+                self.reserve(value)
             case "stack":
                 self.stack = monotonic(), value
             case "line" if self.log is not None:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND
 from rota.codec import failure_of
 from rota.errors import StoreUnavailable
-from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
+from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.steps import Steps
 from rota.model import (
     Cancelled,
@@ -76,7 +76,7 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
         return Raised(control, failure_of(control))
     if reason is None:
         return Raised(error, failure_of(error))
-    return _stopped(reason)
+    return _stopped(reason, started=reason != MISSED)
 
 
 def not_started(attempt: Attempt) -> End:

@@ -18,13 +18,14 @@ from rota._utils.lazy_modules import LazyModule
 from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost
-from rota.execution.attempt import Attempt
+from rota.execution.attempt import LOST, MISSED, Attempt
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
 from rota.execution.batches.items import arguments_of, check_results, settle_results
 from rota.execution.closing import close_after_return, close_resources
 from rota.execution.dependencies import filled_arguments
 from rota.execution.hooks.before import acall_wrapped, call_wrapped
+from rota.execution.limits.start_times import wait_for_start
 from rota.execution.outcomes import classify_error, conclude, refusal_to_begin
 from rota.execution.success import success_with
 from rota.model import (
@@ -61,7 +62,7 @@ async def aperform(attempt: Attempt) -> Outcome:
             return refusal or refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
-        batch = None if task.batching is None else _batch_of(attempt)
+        batch = _batch_of(attempt) if task.batching is not None else None
         copies = own_copies() if mutable.get() else None
         try:
             value = await _call(attempt, text, batch, _awrapped)
@@ -94,7 +95,7 @@ def _perform(attempt: Attempt) -> Outcome:
             return refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = filled_arguments(task.client, attempt.job)
-        batch = None if task.batching is None else _batch_of(attempt)
+        batch = _batch_of(attempt) if task.batching is not None else None
         copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
             value = _call(attempt, text, batch, _wrapped)
@@ -134,7 +135,27 @@ def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hook
         task.client.restore_context(claimed.context)
     if task.hooks.has_before:
         return in_hooks(attempt, job, args, kwargs)
+    if attempt.reservation is not None:
+        if task.is_coroutine:
+            return _call_at_start_time(attempt, args, kwargs)
+        run_to_end(_keep_start_time(attempt, blocking=True))
     return (task.entry_point or task.function)(*args, **kwargs)
+
+
+async def _call_at_start_time(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+    await _keep_start_time(attempt, blocking=False)
+    return await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
+
+
+async def _keep_start_time(attempt: Attempt, *, blocking: bool) -> None:
+    """Wait until the job's rate limits let its task function start. Raises `LeaseLost` if the job must be released instead."""
+    attempt.did_not_run()  # a job that runs at most once is released if it is stopped during the wait
+    if not await wait_for_start(attempt, blocking=blocking):
+        attempt.request_stop(MISSED)
+    elif attempt.overseer is not None and not attempt.overseer.owns(attempt.worker):
+        attempt.request_stop(LOST)
+    attempt.begin()
+    _check_not_stopped(attempt)
 
 
 async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
@@ -223,6 +244,8 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
     """Run the task function inside its hooks. They also see the errors of its resources, and that for a returned awaitable."""
 
     def call() -> object:
+        if attempt.reservation is not None:
+            run_to_end(_keep_start_time(attempt, blocking=True))
         _before_function(attempt)
         try:
             value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
@@ -241,6 +264,8 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
 
 async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     async def call() -> object:
+        if attempt.reservation is not None:
+            await _keep_start_time(attempt, blocking=False)
         _before_function(attempt)
         try:
             value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
@@ -268,12 +293,17 @@ def _in_hooks(attempt: Attempt) -> Iterator[list[Hook]]:
         raise
 
 
-def _before_function(attempt: Attempt) -> None:
-    """Raise `LeaseLost` if the attempt ended or was asked to stop while its hooks ran, so the task does not start."""
+def _check_not_stopped(attempt: Attempt) -> None:
+    """Raise `LeaseLost` if the attempt has ended or was asked to stop since it began, so the task does not start."""
     if attempt.ended is not None or attempt.stop is not None:
         attempt.notice_stop()
         attempt.did_not_run()
         raise LeaseLost(f"the attempt of job {attempt.job.id} ({attempt.job.task}) ended before its task function started")
+
+
+def _before_function(attempt: Attempt) -> None:
+    """Call it between the hooks and the task function."""
+    _check_not_stopped(attempt)
     if (scope := attempt.resource_scope) is not None:
         scope.kept = frozenset(scope.resources())
     if sentry_scope.create():

@@ -5,8 +5,10 @@ from __future__ import annotations
 import math
 import os
 import threading
-from collections import Counter, defaultdict, deque
+from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
+
+from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
 from rota._utils.fork import exit_forked_child
@@ -15,7 +17,6 @@ from rota.execution.attempt import LOST, MISSED, Attempt, begin_waiting
 from rota.execution.batches.call import BatchCall
 from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Succeeded
 from rota.rules.batches import LEFT_OUT
-from rota.rules.limits.pacing import RecordWaits
 from rota.worker.claim_numbers import REPEATED, ClaimNumbers
 from rota.worker.starts import StartRecorder
 
@@ -28,7 +29,7 @@ class Slots:
     """Runs at most `capacity` jobs at a time, in claim order.
 
     A slot passes directly from an ended job to the next one, so it never waits for the dispatcher or the store. Runners call
-    `end`, `next`, `suspend`, `resume`, `check_lease`, `check_recorded` and `start_timer` from any thread. The other methods
+    `end`, `next`, `suspend`, `resume`, `check_lease` and `start_timer` from any thread. The other methods
     are for the dispatcher thread unless they state otherwise.
     """
 
@@ -68,8 +69,6 @@ class Slots:
         """Attempts that were ended by `cut_off` and whose task function has not returned."""
         self.still_claimed: list[Attempt] = []
         """Ended attempts that stay claimed after a forced stop. See `rota.worker.dispatch.limits.permit_keeper`."""
-        self._record_waits: defaultdict[str, RecordWaits] = defaultdict(RecordWaits)
-        """By task name, because only some tasks wait for the disk or for a busy event loop."""
         self._numbers = ClaimNumbers(lambda: [attempt.job.id for attempt in self._holding()])
         self.owns = owns
         self._pid = os.getpid()
@@ -375,19 +374,17 @@ class Slots:
                 self._resumed.pop()
                 self._free -= 1
 
-    def check_lease(self, attempt: Attempt, extra_tolerance: float = 0.0) -> None:
-        """Keep a job from starting if the process stalled: its lease has expired, or its reserved start time is long past."""
+    def check_lease(self, attempt: Attempt) -> None:
+        """Keep a job from starting if the process stalled: its lease has expired, or it got its slot after its start time.
+
+        A job that becomes late afterwards, or whose start time is scarce, asks for another in `wait_for_start`.
+        """
         if not self.owns(attempt.worker):
             attempt.request_stop(LOST)
-        elif attempt.reservation is not None and monotonic() > attempt.reservation.start_by + extra_tolerance:
-            attempt.request_stop(MISSED)
-
-    def check_recorded(self, attempt: Attempt, since: float) -> None:
-        """Repeat `check_lease` for a job that has waited for the record of its start. The usual wait does not make it late."""
-        with self._lock:
-            waits = self._record_waits[attempt.job.task].after(since, monotonic())
-            self._record_waits[attempt.job.task] = waits
-        self.check_lease(attempt, waits.tolerance)
+        elif attempt.reservation is not None and attempt.reservation.slot_at is None:
+            attempt.reserve(replace(attempt.reservation, slot_at=monotonic()))
+            if monotonic() > attempt.reservation.start_by and not attempt.reservation.is_scarce:
+                attempt.request_stop(MISSED)
 
     def start_timer(self, attempt: Attempt) -> None:
         """Start the attempt's clock, and track its deadline if the task has a timeout."""

@@ -3,7 +3,7 @@
 import pytest
 
 from rota._utils.clock import SECOND
-from rota.rules.limits.pacing import ClockOffset, RecordWaits
+from rota.rules.limits.pacing import ClockOffset, Preparations
 
 KNOWN = ClockOffset().after(sent=100.0, store_now=5 * SECOND, received=100.002)
 
@@ -28,15 +28,15 @@ def test_the_offset_follows_a_store_clock_that_was_set(step: int) -> None:
     assert KNOWN.after(101.0, now, 101.002).window(now, 0.02) == pytest.approx((101.002, 101.022))
 
 
-def test_the_usual_wait_for_a_record_is_tolerated() -> None:
-    assert RecordWaits().after(0.0, 0.25).after(1.0, 1.25).tolerance == 0.5
+def test_a_job_gets_its_slot_early_enough_for_its_usual_preparation() -> None:
+    assert Preparations().after(0.0, 0.25).after(1.0, 1.25).lead == 0.49
 
 
-def test_a_stall_is_not_tolerated_however_many_jobs_it_delays() -> None:
-    waits = RecordWaits()
+def test_a_stall_is_not_usual_however_many_jobs_it_delays() -> None:
+    waits = Preparations()
     for began in range(8):
         waits = waits.after(began, 10.0)
-    assert waits.tolerance == 0
+    assert waits.lead == 0
 
 
 def test_old_bounds_widen_by_the_drift_of_the_clocks() -> None:
@@ -45,4 +45,4 @@ def test_old_bounds_widen_by_the_drift_of_the_clocks() -> None:
 
 
 def test_waits_that_follow_each_other_count_by_their_length() -> None:
-    assert RecordWaits().after(4.0, 4.25).after(4.25, 4.75).waits == (0.0, 0.25, 0.5)
+    assert Preparations().after(4.0, 4.25).after(4.25, 4.75).waits == (0.0, 0.0, 0.25, 0.5)

@@ -99,16 +99,12 @@ def test_a_pause_takes_only_the_waiting_jobs_of_its_queue_or_task(parts):
 
 
 @pytest.mark.parametrize(("stall", "stop"), [(0.0, None), (0.5, MISSED), (LEASE, LOST)])
-def test_a_stall_during_the_record_of_a_start_keeps_the_job_from_starting(parts, stall, stop):
+def test_a_stall_before_its_slot_keeps_the_job_from_starting(parts, stall, stop):
     worker = parts()
     [attempt] = worker.hold()
-    for _ in range(2):  # the usual wait is longer than the tolerance
-        since = monotonic()
-        worker.sleep(0.1)
-        worker.slots.check_recorded(attempt, since)
-    attempt.reserve(Reservation((), (since := monotonic()) + 0.02, 0, {}))
-    worker.sleep(0.1 + stall)
-    worker.slots.check_recorded(attempt, since)
+    attempt.reserve(Reservation((), monotonic() + 0.02, 0, {}))
+    worker.sleep(0.01 + stall)
+    worker.slots.check_lease(attempt)
     assert attempt.stop == stop
 
 

@@ -302,7 +302,8 @@ class Child:
                 task = attempt.task
                 setting = (source_of(task), attempt.worker, LogSettings.current(), task.log_mode, task.strict_steps)
                 others = [each.job for each in attempt.others if attempt.batch and each.job.id not in attempt.batch.outcomes]
-                request: JobRequest = (attempt.job_as_of_now(), None if setting == self._setting else setting, others, given)
+                changed = None if setting == self._setting else setting
+                request: JobRequest = (attempt.job_as_of_now(), changed, others, given, (attempt.reservation, attempt.units))
                 self._ready = False
                 self._jobs += 1
                 self._pipe.send_bytes(pickle.dumps(request))  # `send` builds a pickler for each call

@@ -24,12 +24,13 @@ from rota._utils.loops import caller_loop
 from rota._utils.os_signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
-from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
 from rota.execution.batches.call import BatchCall
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.isolation import task_loader
 from rota.execution.isolation.process_tree import lead_tree
 from rota.execution.isolation.task_loader import TaskSource, load_hooks, load_task
+from rota.execution.limits.rates import Reservation, Units
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
@@ -48,8 +49,10 @@ SendMessage = Callable[[str, str, object], None]
 
 Setting = tuple[TaskSource, str, LogSettings, LogMode, StrictSteps]
 """What a process needs to run a job: the task's source, the worker's id and log settings, `job_logs` and `strict_steps`."""
-JobRequest = tuple[Claimed, Setting | None, list[Claimed], object]
-"""A job, its setting unless that is the previous job's, the other items of its batch, and the value for `given`."""
+Pacing = tuple[Reservation | None, Units | None]
+"""A job's start time under rate limits, and what it has paid. All processes of a machine share the `monotonic` clock."""
+JobRequest = tuple[Claimed, Setting | None, list[Claimed], object, Pacing]
+"""A job, its setting unless that is the previous job's, the other items of its batch, the value for `given`, and its pacing."""
 
 STOP = "stop"
 """The message that asks the running job to begin no further step."""
@@ -142,6 +145,14 @@ class _ForwardingAttempt(Attempt):
     def note_spent(self, spent: Mapping[str, int]) -> None:
         super().note_spent(spent)
         self._send("spent", self.job.id, spent)
+
+    def note_paid(self, paid: Mapping[str, int]) -> None:
+        super().note_paid(paid)
+        self._send("paid", self.job.id, paid)
+
+    def reserve(self, reservation: Reservation) -> None:
+        super().reserve(reservation)
+        self._send("reservation", self.job.id, reservation)
 
     def note_completion(self, results: Mapping[str, str | None]) -> None:
         super().note_completion(results)
@@ -239,10 +250,10 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
             break
         if request is None:
             break
-        job, changed, others, given = request
+        job, changed, others, given, pacing = request
         if changed is not None:
             setting = changed
-        _perform(job, others, setting, pipe, send, forwarder, start_method)
+        _perform(job, others, pacing, setting, pipe, send, forwarder, start_method)
     for callback in reversed(before_exit):
         callback()
     for runtime in _runtimes:
@@ -290,6 +301,7 @@ def _stop_executors() -> None:
 def _perform(
     job: Claimed,
     others: Sequence[Claimed],
+    pacing: Pacing,
     setting: Setting,
     pipe: Connection[Any, Any],
     send: SendMessage,
@@ -324,6 +336,8 @@ def _perform(
         stack.enter_context(capturing_prints())
     while True:
         attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
+        attempt.reservation, attempt.units = pacing
+        pacing = None, None  # a replay is not another start
         if others:
             attempt.lead(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
         if job_log is not None:
@@ -338,7 +352,8 @@ def _perform(
         attempt.log.flush()
     if attempt.batch is not None:
         send("items", job.id, attempt.batch.outcomes)
-    if not (attempt.may_have_run or attempt.wrapped):  # the code that this process has loaded may be of another version
+    # The code that this process has loaded may be of another version.
+    if attempt.stop == MISSED or not (attempt.may_have_run or attempt.wrapped):
         send("unstarted", job.id, None)
     if attempt.wrapped:
         send("wrapped", job.id, None)

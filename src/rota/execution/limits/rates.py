@@ -12,6 +12,7 @@ from rota.errors import ConfigError
 from rota.model import (
     Permits,
 )
+from rota.rules.limits.pacing import ClockOffset
 from rota.rules.limits.sizes import Rate
 from rota.tasks.task import Task
 
@@ -31,6 +32,17 @@ class Reservation(Struct, frozen=True):
     """After a miss, the rates that the job need not pay again."""
     paid_at: Micros = 0
     """The earliest start time for which it has paid a rate, by the store's clock."""
+    start_at: float = 0.0
+    """The earliest time at which the job may start, from `monotonic`."""
+    offset: ClockOffset = ClockOffset()
+    is_scarce: bool = False
+    """Whether a rate is so slow that a missed start time must be refunded, or the job would get no other."""
+    slot_at: float | None = None
+    """When the attempt began to run in its slot, from `monotonic`."""
+    ready_at: float | None = None
+    """When the attempt was first ready to call its task function, from `monotonic`."""
+    is_used: bool = False
+    """Whether the task function may have made its calls under this start time, which then cannot be refunded."""
 
     def paid(self, ahead: Micros) -> list[str]:
         """Return the names of the rates under which a start this far from now is still within the tolerance."""

@@ -292,7 +292,7 @@ def starts_until(rate: Rate, usage: Usage, now: Micros, until: Micros) -> int:
         return 0
     if not rate.is_bucket:
         return (until - first) // rate.interval + 1
-    units = rate.burst - units_in_use(rate, usage, first) + (until - first) * rate.starts / rate.period
+    units = rate.burst - units_in_use(rate, usage, first) + (until - first) * rate.starts / rate.paced_period
     return max(1, int(units / (usage.wanted or 1)))
 
 
@@ -359,7 +359,7 @@ def units_in_use(rate: Rate, usage: Usage, at: Micros) -> float:
     used = 1 if usage.used is None else usage.used
     if usage.started_at is None or _is_from_wrong_clock(rate, usage.started_at, at) or at >= usage.started_at + rate.span(used):
         return 0
-    return max(0, used - max(0, at - usage.started_at) * rate.starts / rate.period)
+    return max(0, used - max(0, at - usage.started_at) * rate.starts / rate.paced_period)
 
 
 def adjust(rate: Rate, usage: Usage, units: int, paid_at: Micros, now: Micros) -> tuple[Usage, int]:
@@ -374,11 +374,11 @@ def adjust(rate: Rate, usage: Usage, units: int, paid_at: Micros, now: Micros) -
     """
     last = now if usage.started_at is None or _is_from_wrong_clock(rate, usage.started_at, now) else usage.started_at
     if units < 0:
-        refund = max(0, -units - max(0, last - paid_at) * rate.starts / rate.period)
+        refund = max(0, -units - max(0, last - paid_at) * rate.starts / rate.paced_period)
         return replace(usage, started_at=last, used=max(0, units_in_use(rate, usage, last) - refund)), 0
     at = max(now, last)
     used = units_in_use(rate, usage, at)
-    free = 0 if (usage.closed_until or now) > now else rate.burst - used - (at - now) * rate.starts / rate.period
+    free = 0 if (usage.closed_until or now) > now else rate.burst - used - (at - now) * rate.starts / rate.paced_period
     granted = max(0, min(units, int(free)))
     return (replace(usage, started_at=at, used=used + granted) if granted else usage), granted
 

@@ -12,12 +12,13 @@ from rota.rules.limits.admission import LEAD
 
 MIN_TOLERANCE = 0.02
 """Seconds by which any job may start late. Waking two threads takes up to half of that while a third is computing."""
+_MAX_TOLERANCE = 0.2
 _DRIFT = 0.001
 """How fast two clocks may drift apart: twice what NTP allows itself."""
 _MAX_UNCERTAINTY = 0.5
 """Seconds of uncertainty about the store's clock that are put down to the network. More may be a stall of this process."""
 _MAX_JOBS_PER_SLOT = 200
-_RECORD_SAMPLES = 5
+_PREPARATION_SAMPLES = 5
 _SHRINK, _GROWTH = 0.5, 0.05
 """By how many jobs the reservation window changes with a missed start and with a start in time. They balance at one in 11."""
 
@@ -44,35 +45,43 @@ class ClockOffset(Struct, frozen=True):
         return start / SECOND + self.high, start / SECOND + min(self.high, self.low + _MAX_UNCERTAINTY) + tolerance
 
 
-class RecordWaits(Struct, frozen=True):
-    """How many seconds a task's latest jobs waited for the record of their start, the last of them until `at`."""
+class Preparations(Struct, frozen=True):
+    """How many seconds a task's latest jobs took to get ready for their task function, the last of them until `at`.
 
-    waits: tuple[float, ...] = (0.0,)
+    That covers the record of a start, the filling of a batch, an isolated process and hooks.
+    """
+
+    waits: tuple[float, ...] = (0.0, 0.0)
     at: float = float("-inf")
 
-    def after(self, began: float, ended: float) -> RecordWaits:
+    def after(self, began: float, ended: float) -> Preparations:
         """Return the waits with this one added. Waits that overlap count once, since one stall delays them all."""
-        return self if began < self.at else RecordWaits((*self.waits, ended - began)[-_RECORD_SAMPLES:], ended)
+        return self if began < self.at else Preparations((*self.waits, ended - began)[-_PREPARATION_SAMPLES:], ended)
 
     @property
-    def tolerance(self) -> float:
-        """The seconds that the record adds to a job's tolerance: twice the median, as it may wait for an earlier write.
+    def usual(self) -> float:
+        return sorted(self.waits)[len(self.waits) // 2]
 
-        >>> RecordWaits((0.03, 0.03, 5.0)).tolerance
-        0.06
+    @property
+    def lead(self) -> float:
+        """How long before its start time a job gets its slot. Twice the usual wait must end within half of the tolerance.
+
+        >>> Preparations((0.03, 0.03, 5.0)).lead > 0.03, Preparations((0.001, 0.002)).lead
+        (True, 0.0)
         """
-        return 2 * sorted(self.waits)[(len(self.waits) - 1) // 2]
+        return max(0.0, 2 * self.usual - MIN_TOLERANCE / 2)
 
 
-def tolerance(interval: Micros, misses: int) -> float:
-    """Return how many seconds late a job may start.
+def tolerance(interval: Micros, misses: int, *, is_bucket: bool = False) -> float:
+    """Return how many seconds late a job may start. Under an evenly spaced rate, that is less than the rate's margin.
 
     It doubles from the job's second miss on, so that a worker that is always late still makes progress.
 
     >>> tolerance(10_000, 0), tolerance(10_000, 1), tolerance(10_000, 3), tolerance(6_000_000, 0)
-    (0.02, 0.02, 0.08, 0.6)
+    (0.02, 0.02, 0.08, 0.12)
     """
-    return max(MIN_TOLERANCE, interval / 10 / SECOND) * (1 << max(0, misses - 1))
+    seconds = interval / 10 / SECOND if is_bucket else min(interval / 50 / SECOND, _MAX_TOLERANCE)
+    return max(MIN_TOLERANCE, seconds) * (1 << max(0, misses - 1))
 
 
 def reservation_window(window: float, held: int, started: int, missed: int) -> float:

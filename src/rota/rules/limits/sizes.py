@@ -21,6 +21,8 @@ from rota.errors import ConfigError
 from rota.rules.options import MAX_INT32
 
 _MINUTE, _HOUR, _DAY = 60 * SECOND, 3_600 * SECOND, 86_400 * SECOND
+_MARGIN_DIVISOR = 40
+_MAX_MARGIN: Micros = SECOND // 4
 
 
 class Concurrency(Struct, frozen=True):
@@ -45,6 +47,15 @@ class Rate(Struct, frozen=True):
     """How many unused units can be saved up."""
     has_costs: bool = False
     """Whether a job may use another number of units than one. `starts` then counts units."""
+    has_margin: bool = False
+    """Whether each period is stretched by more than a job may start late, so that no window has a start too many."""
+
+    @property
+    def paced_period(self) -> Micros:
+        """The period with its margin. `Limits.size_of` computes the same in Lua."""
+        if not self.has_margin:
+            return self.period
+        return self.period + min(self.period // _MARGIN_DIVISOR, _MAX_MARGIN)
 
     @property
     def is_bucket(self) -> bool:
@@ -53,12 +64,12 @@ class Rate(Struct, frozen=True):
 
     def span(self, units: float) -> Micros:
         """Return the time in which this many units are replenished, rounded up."""
-        return self.interval if units == 1 else min(math.ceil(units * self.period / self.starts), LONGEST)
+        return self.interval if units == 1 else min(math.ceil(units * self.paced_period / self.starts), LONGEST)
 
     @property
     def interval(self) -> Micros:
         """The minimum time between starts, in microseconds, rounded up so that the rate is never exceeded."""
-        return -(-self.period // self.starts)
+        return -(-self.paced_period // self.starts)
 
     def __str__(self) -> str:
         unit, length = next((unit, length) for unit, length in _LONGEST_FIRST if self.period % length == 0)
@@ -76,7 +87,7 @@ def read_size(text: str) -> Size:
     This is the inverse of `str`, so a size can be stored as text.
 
     >>> read_size("5"), read_size("1/30s")
-    (Concurrency(most=5), Rate(starts=1, period=30000000, burst=1, has_costs=False))
+    (Concurrency(most=5), Rate(starts=1, period=30000000, burst=1, has_costs=False, has_margin=False))
     """
     if isinstance(text, str) and _NUMBER.fullmatch(text):
         return read_concurrency(int(text), f"size {brief(text)}")

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.signatures import read_signature
@@ -213,9 +214,30 @@ class LimitRegistry:
         """Return the first declaration of each limit, by name."""
         return self._declared
 
+    def is_bucket(self, name: str) -> bool:
+        """Return whether this limit is a rate with a burst or costs."""
+        limit = self._declared.get(name)
+        return limit is not None and isinstance(limit.size, Rate) and limit.size.is_bucket
+
     def tasks_of(self, name: str) -> list[str]:
         """Return the names of the tasks that have this limit."""
         return [task for task, limited in self._tasks.items() if any(limit.name == name for limit in limited.task.limits)]
+
+
+class WithMargins:
+    """A registry's limits as a worker on the real clock enforces them: each rate has its margin."""
+
+    def __init__(self, limits: LimitRegistry) -> None:
+        self._limits = limits
+
+    def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
+        sizes = self._limits.sizes(overrides)
+        if not self._limits.has_rates:
+            return sizes
+        return {name: replace(size, has_margin=True) if isinstance(size, Rate) else size for name, size in sizes.items()}
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._limits, name)
 
 
 def _arguments(limited: _LimitedTask, args: str) -> dict[str, Any] | None:

@@ -87,8 +87,12 @@ class Resource(Generic[T]):
     async def aget(self) -> T:
         """Async version of `get`, for a resource that may open at this call: one that is per job, or that has `queues`."""
         if self.opening is not None and not self.overrides:
+            has_waited = False
             for _ in self.opening(self, blocking=False):
+                has_waited = True
                 await sleep(POLL_INTERVAL)
+            if has_waited:
+                await resource_scope.keep_rate_limits(blocking=False)
         value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
         return value
 

@@ -6,15 +6,22 @@ import atexit
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from rota._utils.contexts import find_mutable, mutable
 from rota._utils.fork import ForkGuard
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
+from rota._utils.threads import run_to_end
 from rota.errors import ResourceError
 from rota.tasks.resources.environment import Environment, Serves, current, waiting_loops
 from rota.tasks.resources.loans import loan_in_context
 from rota.tasks.resources.resource import Resource
+
+if TYPE_CHECKING:
+    from rota.tasks.resources import scope as resource_scope
+else:
+    resource_scope = LazyModule("rota.tasks.resources.scope")
 
 T = TypeVar("T")
 
@@ -165,8 +172,11 @@ class Runtime:
     def value_of(self, resource: Resource[T]) -> T:
         environment = current.get()
         if environment is None or resource not in environment.values:
+            was_open = self._holding(resource) is not None
             for _ in self.opening(resource, blocking=True):
                 pass
+            if resource.queues is not None and not was_open:
+                run_to_end(resource_scope.keep_rate_limits(blocking=True))
             environment = self._holding(resource)
         try:
             value: T = ({} if environment is None else environment.values)[resource]

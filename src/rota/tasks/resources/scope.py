@@ -281,5 +281,12 @@ def scope_for(resource: Openable) -> ResourceScope:
     return own
 
 
+async def keep_rate_limits(*, blocking: bool) -> None:
+    """Call it after waiting for a shared resource to open. The jobs that have waited would otherwise go on together."""
+    job = running_job()
+    if job is not None and (wait := getattr(attempt_of(job), "wait_after_resource", None)) is not None:
+        await wait(blocking=blocking)
+
+
 def _too_late(resource: Openable) -> ResourceError:
     return too_late(f"resource {resource.name} cannot open")

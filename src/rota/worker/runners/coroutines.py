@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
-from rota._utils.clock import SECOND, monotonic
+from rota._utils.clock import SECOND
 from rota._utils.loops import EventLoop, ThreadLoop
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.execution.outcomes import failed_to_run
@@ -184,14 +184,13 @@ class Coroutines:
 
     async def _recorded(self, attempt: Attempt) -> Outcome | None:
         """Wait until the attempt's start is recorded. Return its outcome if it must not start."""
-        since = monotonic()
         try:
             refusal = await asyncio.wrap_future(self._slots.starts.submit(attempt))
         except asyncio.CancelledError:
             attempt.request_stop(SHUTDOWN)  # without an earlier request, the loop is closing
             return None
         if refusal is None:
-            self._slots.check_recorded(attempt, since)
+            self._slots.check_lease(attempt)
         return refusal
 
     def _end(self) -> None:

@@ -124,10 +124,9 @@ class Threads:
         try:
             self._slots.check_lease(attempt)
             if attempt.task.batching or needs_record(attempt):
-                since = monotonic()
                 if (refusal := self._slots.starts.record(attempt, self._slots.capacity - self._slots.free)) is not None:
                     return refusal
-                self._slots.check_recorded(attempt, since)
+                self._slots.check_lease(attempt)
             if attempt.task.isolated and attempt.start_error is None:
                 return self.children.perform(attempt, self._slots.start_timer)
             self._slots.start_timer(attempt)

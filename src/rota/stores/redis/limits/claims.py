@@ -17,7 +17,6 @@ from itertools import islice
 from typing import NamedTuple
 
 from msgspec import Struct, msgpack
-from msgspec.structs import astuple
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
@@ -323,7 +322,9 @@ def _by_key(request: ClaimRequest) -> bool:
 
 
 def _encode_size(size: Size) -> tuple[int | None, ...]:
-    return (size.most, None) if isinstance(size, Concurrency) else (None, size.interval, *astuple(size))
+    if isinstance(size, Concurrency):
+        return size.most, None
+    return None, size.interval, size.starts, size.paced_period, size.burst, size.has_costs, size.has_margin
 
 
 def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> tuple[dict[str, tuple[Partition, ...]], Costs]:

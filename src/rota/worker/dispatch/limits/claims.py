@@ -16,7 +16,7 @@ from rota.rules.limits.partitions import Partition
 from rota.stores.base import Feature, Store, WorkerChannel, supports
 from rota.stores.fallback import extended
 from rota.tasks.app_protocol import App
-from rota.tasks.limits.registry import LimitRegistry
+from rota.tasks.limits.registry import LimitRegistry, WithMargins
 from rota.worker.dispatch.claims import Send
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -61,6 +61,7 @@ class LimitClaims:
         self._accept = accept
         self._pacer = Pacer(slots, limits)
         self._reserves = app.clock is None and supports(store, Feature.RESERVED_STARTS)  # a test clock stands still
+        self._enforced = WithMargins(limits) if self._reserves else limits
         self._admit_postponed = False
         self._contended = True
         """Whether held jobs probably wait for the permits that this worker frees."""
@@ -160,7 +161,7 @@ class LimitClaims:
         if self._reserves and self._limits.has_rates:
             request = replace(request, starts=fetcher.max_starts(request))
         sent = monotonic()
-        admission = self._store.admit(request, self._limits, self._app.now())
+        admission = self._store.admit(request, self._enforced, self._app.now())
         self._accept()
         if admission.claimed:
             fetcher.observe_round_trip(sent)
@@ -202,7 +203,7 @@ class LimitClaims:
         So is a job whose start is recorded: it would fail if the worker died while it waited.
         """
         outcomes = self._completer.buffered(worker)
-        missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED]
+        missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED and not _was_prepared(attempt)]
         if not missed:
             return
         self._completer.substitute(worker, missed, _MISSED)
@@ -222,8 +223,13 @@ class LimitClaims:
         sent = monotonic()
         jobs = [attempt.job for attempt in missed if attempt.job.id in wanted]
         costs = {job.id: own for job in jobs if (own := self._limits.costs(job.id, job.task, job.args))}
-        reserve = partial(extended(self._store).reserve_starts, wanted, self._limits)
+        reserve = partial(extended(self._store).reserve_starts, wanted, self._enforced)
         reserved = reserve(costs=costs) if costs else reserve()
         again = [attempt for attempt in missed if attempt.job.id in reserved.starts]
         self._completer.withhold(worker, again)
         self._pacer.add(again, reserved, sent)
+
+
+def _was_prepared(attempt: Attempt) -> bool:
+    """Return whether an attempt got as far as its task function, where it has already asked for another start time."""
+    return attempt.reservation is not None and attempt.reservation.ready_at is not None

@@ -5,14 +5,16 @@ from __future__ import annotations
 import heapq
 import logging
 import math
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import count
 
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
-from rota.execution.limits.rates import Reservation
+from rota.execution.limits.start_times import reservation_for
 from rota.model import Released, Reserved
-from rota.rules.limits.pacing import ClockOffset, jobs_per_slot, reservation_window, tolerance
+from rota.rules.limits.admission import LEAD
+from rota.rules.limits.pacing import ClockOffset, Preparations, jobs_per_slot, reservation_window
 from rota.tasks.limits.registry import LimitRegistry
 from rota.worker import primitives
 from rota.worker.slots import Slots
@@ -41,12 +43,17 @@ class Pacer:
         """How many reserved start times this worker can keep up with."""
         self._retried = 0
         """How many jobs have reserved another start time since `observe`, which sees only the misses that are released."""
+        self._preparations: defaultdict[str, Preparations] = defaultdict(Preparations)
+        """By task name."""
+        self._warned: set[str] = set()
 
     def observe(self, ended: Iterable[Attempt]) -> None:
         """Update the estimate of how many waiting jobs one slot can serve."""
         now, slots = monotonic(), self._slots
         paced = [attempt for attempt in ended if attempt.reservation is not None]
         if durations := [attempt.took for attempt in paced if attempt.started is not None]:
+            for attempt in paced:
+                self._observe_preparation(attempt)
             self._took, self._took_at = max(*durations, (self._took + max(durations)) / 2), now
         missed, self._retried = self._retried + len(paced) - len(durations), 0
         self._window = reservation_window(self._window, len(slots.in_flight) + len(paced), len(durations), missed)
@@ -81,27 +88,28 @@ class Pacer:
                 self._slots.end(attempt, Released("no thread could be started for it", SECOND))
 
     def _reserve(self, attempt: Attempt, reserved: Reserved) -> float:
-        """Give the attempt its reservation, and return its local start time."""
-        job, before = attempt.job, attempt.reservation
-        if before is None:
-            partitions = self._limits.instances(job.id, job.task, job.args)
-            rates, misses = tuple((each.limit, each.key) for each in partitions if each.limit in reserved.intervals), 0
-        else:
-            rates, misses = before.rates, before.misses + 1
+        """Give the attempt its reservation, and return the local time at which it needs a slot."""
+        missed = attempt.reservation
+        if missed is not None:
             self._retried += 1
-        spans = self._limits.cost_spans(job)
-        # The offset rests on the smallest delay seen, so a late reply shows as a missed start.
-        start_at, on_time = self._offset.window(reserved.starts[job.id], 0.0)
-        own = reserved.key_intervals
-        gaps = {name: own.get((name, key)) or max(reserved.intervals[name], spans.get(name, 0)) for name, key in rates}
-        paid_until = {name: on_time + tolerance(gap, misses) for name, gap in gaps.items()}
-        if before is not None:
-            paid_until |= {name: before.paid_until[name] for name in before.kept}
-            attempt.note_paid({name: units for name, units in (attempt.paid or {}).items() if name in before.kept})
-        start_by = min(paid_until.values(), default=on_time + tolerance(0, misses))
-        paid_at = before.paid_at if before is not None and before.kept else reserved.starts[job.id]
-        attempt.reserve(Reservation(rates, start_by, misses, paid_until, paid_at=paid_at))
-        return start_at
+            attempt.note_paid({name: units for name, units in (attempt.paid or {}).items() if name in missed.kept})
+        reservation = reservation_for(attempt.job, reserved, self._offset, self._limits, missed)
+        attempt.reserve(reservation)
+        return reservation.start_at - self._preparations[attempt.job.task].lead
+
+    def _observe_preparation(self, attempt: Attempt) -> None:
+        reservation, task = attempt.reservation, attempt.job.task
+        if reservation is None or reservation.ready_at is None or reservation.slot_at is None:
+            return
+        self._preparations[task] = preparations = self._preparations[task].after(reservation.slot_at, reservation.ready_at)
+        if reservation.misses and min(preparations.waits) > LEAD / SECOND and task not in self._warned:
+            self._warned.add(task)
+            log.warning(
+                "jobs of %s take %.0f ms to get ready, so they miss their start times and run below their rate limit: "
+                "move slow work out of the hooks before the task, or run the worker closer to the store",
+                task,
+                1000 * preparations.usual,
+            )
 
     def _serve(self) -> None:
         while due := self._wait_for_due():

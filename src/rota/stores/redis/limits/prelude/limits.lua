@@ -12,8 +12,10 @@ local RECHECK_INTERVAL = 60000000
 -- Return how many permits prefetched jobs may use. The last hundred, or half if that is fewer, are for jobs that start at once.
 function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
 
--- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs].
-local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS = 2, 3, 4, 5, 6
+-- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs, has margin].
+local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS, HAS_MARGIN = 2, 3, 4, 5, 6, 7
+
+local MARGIN_DIVISOR, MAX_MARGIN = 40, 250000 -- see rules/limits/sizes.py
 
 local UNIT_LENGTHS = {s = 1000000, m = 60000000, h = 3600000000, d = 86400000000}
 
@@ -26,6 +28,7 @@ function Limits.size_of(status, sizes)
   if size[1] then return starts and size or {tonumber(status.key_size)} end
   if not starts then return size end
   local period = (tonumber(multiple) or 1) * UNIT_LENGTHS[unit]
+  if size[HAS_MARGIN] then period = period + math.min(period / MARGIN_DIVISOR, MAX_MARGIN) end
   return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, size[BURST], size[HAS_COSTS]}
 end
 
