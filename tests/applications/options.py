@@ -33,9 +33,29 @@ def effective(spec: Options, defaults: Options) -> Options:
 
 def task_options(spec: Options) -> Options:
     """Return the arguments of `Rota.task` or `Rota.batch`, or the app's `defaults`."""
-    options = {name: value for name, value in spec.items() if name != "steps"}
+    options = {name: value for name, value in spec.items() if name not in ("steps", "computed", "max_delay")}
+    options |= KEYS.get(spec.get("key"), {}) | call_defaults(spec)
+    if "computed" in spec and "key" in spec:
+        options["key"] = lambda value: spec["key"]
     options |= {name: parity for name in ("by", "fair") if name in spec}
     return options | {kind: Limit(**limit_options(kind, spec[kind])) for kind in LIMITS if kind in spec}
+
+
+def call_defaults(spec: Options) -> Options:
+    """Return the key and the delays that a task declares."""
+    names = ("key", "delay", "max_delay") if spec.get("key") == "debounce" else ("key", "delay")
+    return {name: spec[name] for name in names if name in spec}
+
+
+def switched_off(spec: Options, call: Options, *, follows: bool) -> Options:
+    """Return `None` for each declared option that does not go with a call."""
+    if "key" in call:
+        names = ["key_until", "replace", "max_delay"]
+    elif spec.get("key") == "debounce" and (follows or "sequence" in call):
+        names = ["key", "max_delay"]
+    else:
+        names = ["max_delay"] if "run_at" in call else []
+    return dict.fromkeys(names)
 
 
 def declared_options(task: str, spec: Options, defaults: Options) -> Options:

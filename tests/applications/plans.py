@@ -47,6 +47,7 @@ class _Planner:
     def __init__(self, seed: int) -> None:
         self.random = rng = random.Random(seed)
         self.transactions = random.Random(f"transactions {seed}")
+        self.declarations = random.Random(f"declarations {seed}")
         self.weights: dict[str, int] = {}
         self.names = list("abc"[: rng.randint(1, 3)])
         # Gathers enqueue task "a", so it has no steps.
@@ -66,9 +67,22 @@ class _Planner:
         first = self.release
         verbs = self.random.choices([*_USUAL, *3 * self.random.choices(_RARE, k=3)], k=self.random.randint(8, 30))
         plan = [("deploy", first), *((verb, self.arguments(verb)) for verb in verbs)]
+        for task, spec in first["specs"].items():
+            if spec.get("key") == "debounce":
+                at = self.declarations.randint(1, len(plan))
+                plan[at:at] = self.outage(task)
         if self.transactions.random() < 0.5:
             return plan
         return [(verb, given | self.transactional() if verb == "deploy" else given) for verb, given in plan]
+
+    def outage(self, task: str) -> Plan:
+        """Draw debounced calls that meet a running job or its retry, which the other actions seldom do."""
+        rng, plan = self.declarations, []
+        for _ in range(3):
+            self.enqueued += 1
+            call = {"n": self.enqueued, "task": task, "script": rng.choices(ENDS, k=2), "meanwhile": rng.randint(0, 1)}
+            plan += [("enqueue", call | {"delay": 0}), ("wait", {"seconds": rng.choice([1, 3, 12])})]
+        return plan
 
     def transactional(self) -> Options:
         """Draw the tasks of a release that write in an `@app.transaction`, as do their steps."""
@@ -144,6 +158,7 @@ class _Planner:
     def task_options(self, name: str) -> Options:
         rng = self.random
         spec = self.common_options(0.25, keyed=name in self.keyed)
+        spec |= self.call_defaults(name)
         spec["keep_result"] = name == "a" or rng.random() < 0.8
         if self.kinds[name] == "batch":
             spec |= {"size": rng.choice([2, 3, 5]), "wait": rng.choice([1, 10, 60])}
@@ -152,6 +167,16 @@ class _Planner:
         if rng.random() < 0.15:
             spec |= {"at_most_once": True, "retry": None}
         return spec | ({"steps": self.steps[name]} if self.kinds[name] == "steps" else {})
+
+    def call_defaults(self, name: str) -> Options:
+        """Draw a task's key, which is a function if it is `computed`, and its delays."""
+        if self.declarations.random() < 0.6:
+            return {}
+        choices = {"delay": [5, 40], "max_delay": [200]} | ({"computed": [True]} if name in self.keyed else {})
+        spec = {
+            option: self.declarations.choice(values) for option, values in choices.items() if self.declarations.random() < 0.4
+        }
+        return spec | {"key": self.declarations.choice([*KEYS, *["debounce"] * 6])}
 
     def next_release(self) -> Options:
         """Draw about half of the options again."""

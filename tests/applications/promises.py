@@ -78,6 +78,12 @@ class Record:
     """The number of the last message that it got."""
     was_retried: bool = False
     was_replaced: bool = False
+    holds_key: bool = True
+    """Whether it has a key that is released at the start."""
+    call: int = 0
+    """Orders the debounced jobs by the calls that gave them their arguments. It is 0 for other jobs."""
+    successor: Record | None = None
+    """The job that has superseded it."""
     status: str = "scheduled"
     """As it was last listed."""
     ended: str | None = None
@@ -145,6 +151,8 @@ class Promises:
         """The entries of the runs, steps and batch calls that have succeeded in a transaction."""
         self.receipts: list[str] = []
         """The entries that had a receipt in the last listing."""
+        self.last_calls: dict[str, int] = {}
+        """By task: the `call` of the debounced job that started last."""
         self.deploys = 0
         self.places = count(1)
 
@@ -182,6 +190,7 @@ class Promises:
         self.check(not (job.ended and job.ours), f"nothing starts once {job.ended}", job)
         self.check(not self._is_paused(current.id), "nothing starts during a pause", job)
         self.check(not self._ahead(job), "a sequence keeps its order", job, [each.value for each in self._ahead(job)])
+        self._check_debounce(job)
         self._check_options(job, current)
         self._check_version(job, current)
         self._check_priority(current.id)
@@ -246,6 +255,7 @@ class Promises:
         for id in self.rows.keys() - self.jobs.keys():
             self.jobs[id] = Record(self.rows[id].task, max_attempts=self.rows[id].max_attempts)
             self.scheduled[self.rows[id].task, json.loads(self.rows[id].row.args)["value"]] = seconds(self.rows[id].created_at)
+        self._follow_successors()
         for id, job in sorted(self.jobs.items()):
             row, before = self.rows.get(id), job.status
             job.gone = row is None
@@ -268,7 +278,10 @@ class Promises:
         """Check the store when no job is due."""
         for id, job in self.jobs.items():
             is_free = self._is_released(job) and not self._ahead(job) and not (job.gone or self._is_paused(id))
-            if job.status not in FINAL and self.now >= job.latest and is_free:
+            if job.status not in FINAL and (earlier := [each for each in self._rivals(job) if each.call < job.call]):
+                has_saved = all(self.may_be_suspended(each) or each.posted for each in earlier)
+                self.check(has_saved, "a debounce leaves one waiting job", job)
+            elif job.status not in FINAL and self.now >= job.latest and is_free:
                 is_excused = self._may_wait_for_rate(job, self.rows[id].row.held_by) or self._may_keep_outcome(job)
                 self.check(is_excused, "a job runs when nothing holds it", job, str(self.app.explain(id)))
         for name, each in self.schedules.items():
@@ -304,10 +317,34 @@ class Promises:
     def _revive(self, job: Record, before: str) -> None:
         self.reset(job)
         job.revived, job.may_expire = True, NEVER
+        job.holds_key |= job.call > 0
         if not (before == "failed" and job.using.get("halt")):
             job.place = next(self.places)
         if before == "succeeded":
             job.steps, job.version = {}, None
+
+    def _check_debounce(self, job: Record) -> None:
+        if not job.call:
+            return
+        self.check(all(each.status != "running" for each in self._rivals(job)), "debounced jobs never overlap", job)
+        # An operator may ask for a job that has succeeded to run again.
+        self.check(job.call >= self.last_calls.get(job.task, 0) or job.results, "the newest arguments run last", job)
+        self.last_calls[job.task] = job.call
+
+    def _rivals(self, job: Record) -> list[Record]:
+        """Return the other unfinished jobs with this one's debounce key."""
+        others = [each for each in self.jobs.values() if each is not job and each.task == job.task]
+        return [each for each in others if job.call and each.call and each.status not in FINAL]
+
+    def _follow_successors(self) -> None:
+        for id, row in self.rows.items():
+            if row.row.superseded_by is not None and (job := self.jobs[id]).successor is None:
+                job.successor, job.ended = self.jobs[row.row.superseded_by], "cancelled"
+                self.check(0 < job.call < job.successor.call, "a job gives way only to a later call", job)
+                self.check(not job.steps.keys() - {"racing"}, "a job with a saved step never gives way", job)
+        for job in self.jobs.values():
+            while any(each.successor for each in job.parents):
+                job.parents = [each.successor or each for each in job.parents]
 
     def _check_options(self, job: Record, current: CurrentJob) -> None:
         row = self.rows[current.id].row

@@ -12,14 +12,12 @@ from applications.options import LIMITS, declared_options, job_options, limit_op
 from applications.plans import draw
 from applications.promises import START
 from rota import Cron, Every, Limit, Rota, Task, TaskDefaults
-from rota.rules.options import CALL_DEFAULTS
 from rota.tasks.batches import BatchOptions
 
 SEEDS = range(200)
 OPTIONS = {
-    # A declared key or delay is only a default for `using`, where it is drawn.
-    "task": {*signature(Rota.task).parameters} - {"self", "function", *CALL_DEFAULTS},
-    "batch": {*signature(Rota.batch).parameters, *BatchOptions.__annotations__} - {"self", "options", *CALL_DEFAULTS},
+    "task": {*signature(Rota.task).parameters} - {"self", "function"},
+    "batch": {*signature(Rota.batch).parameters, *BatchOptions.__annotations__} - {"self", "options"},
     "defaults": {*TaskDefaults.__annotations__},
     "using": {*signature(Task.using).parameters} - {"self"},
     **{kind.__name__: {*signature(kind).parameters} for kind in (Limit, Cron, Every)},

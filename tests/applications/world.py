@@ -13,12 +13,14 @@ from typing import Any
 
 from applications.options import (
     LIMITS,
+    call_defaults,
     declared_options,
     effective,
     job_options,
     limit_name,
     limit_size,
     parity,
+    switched_off,
     task_options,
     timing_options,
 )
@@ -174,6 +176,7 @@ class World:
         promises.check_limits(jobs[0], values[0])
         for job in jobs:
             job.started, job.ended, job.cancelling = True, None, False
+            job.holds_key = False
             job.runs, job.last_log = job.runs + 1, None
         return jobs
 
@@ -210,7 +213,7 @@ class World:
             values = [f"{job.value}/{index}" for index in range(2)]
             self.child_scripts.setdefault(values[0], list(job.using.get("children", ())))
             try:
-                results = current.gather(name, self.tasks["a"], [(value,) for value in values])
+                results = current.gather(name, self.tasks["a"].using(key=None), [(value,) for value in values])
             except JobFailed:
                 job.ended = "failed"
                 raise
@@ -323,15 +326,15 @@ class World:
             parents = []
             using.pop("when", None)
         own["output"] = own.get("output") and parents and promises.specs[self.jobs[parents[0].id].task]["keep_result"]
-        key, ending = using.get("key"), using.pop("connection", None)
-        options = job_options(using, promises.clock.now)
-        using = options | ({"delay": using["run_at"]} if "run_at" in using else {})
+        ending = using.pop("connection", None)
+        options = switched_off(spec, using, follows=bool(parents)) | job_options(using, promises.clock.now)
+        using = call_defaults(spec) | options | ({"delay": using["run_at"]} if "run_at" in using else {})
+        using = {name: value for name, value in using.items() if value is not None}
+        key = using.get("key")
         unfinished = {id: each for id, each in self.jobs.items() if each.task == task and each.status not in FINAL}
         lasts = {"ever": NEVER, "lately": KEYS["lately"]["key_until"]}.get(key)
         holders = [
-            id
-            for id, each in unfinished.items()
-            if each.using.get("key") == key and (key == "once" or lasts or not each.started)
+            id for id, each in unfinished.items() if each.using.get("key") == key and (key == "once" or lasts or each.holds_key)
         ]
         holder, until = self.lasting_keys.get((task, key), ("", -NEVER))
 
@@ -357,6 +360,9 @@ class World:
         job = self.jobs.setdefault(handle.id, Record(task, ours=True, born=now, version=0, place=next(promises.places)))
         job.value, job.script, job.using = f"v{n}", list(script), using | own
         job.was_replaced = handle.existed
+        if key == "debounce":
+            job.call, job.attempts, job.version = next(promises.places), 0, 0
+            job.started = False
         job.parents = [self.jobs[each.id] for each in parents]
         job.max_attempts = using.get("max_attempts", spec.get("max_attempts", 5))
         job.ready = job.earliest = min(now + using.get("delay", 0), job.born + using.get("max_delay", NEVER))
@@ -376,6 +382,8 @@ class World:
             using.get("metadata"),
             parity(job.value) if promises.is_keyed(task) else None,
         )
+        if key == "debounce":  # it may have superseded a job
+            promises.look()
 
     @contextmanager
     def _transaction(self, ending: str | None) -> Iterator[sqlite3.Connection | None]:
@@ -390,7 +398,9 @@ class World:
     def together(self, calls: list[Options]) -> None:
         with self.app.together():
             for call in calls:
-                self.enqueue(**{name: value for name, value in call.items() if name not in ("key", "max_delay", "connection")})
+                self.enqueue(
+                    key=None, **{name: value for name, value in call.items() if name not in ("key", "max_delay", "connection")}
+                )
 
     def cancel(self, handle: Job[Any], job: Record) -> None:
         handle.cancel()
@@ -454,7 +464,7 @@ class World:
         kind, options = timing_options(timing, self.promises.clock.now)
         value = f"tick {timing.get('name', 'default')}"
         self.promises.note_schedule(task, value, timing, using)
-        self.tasks[task].using(**using).save_schedule(kind(**options), value)
+        self.tasks[task].using(**dict.fromkeys(("key", "key_until", "replace")) | using).save_schedule(kind(**options), value)
         listed = {(each.task, f"tick {each.name}") for each in self.app.schedules()}
         self.promises.check(listed == self.promises.schedules.keys(), "a task has one schedule of each name", None, listed)
 

@@ -169,8 +169,11 @@ def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call:
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 def test_an_option_follows_the_task_unless_it_is_given(call: Call, digest: tuple[str, ...]) -> None:
     added = call.json("schedules", "add", "digest", "daily", "7", "--cron", "@daily", "--queue", "slow", *digest)
-    assert added["inherited"] == ["priority", "max_attempts", "expires", "fair"]
+    assert added["inherited"] == ["priority", "max_attempts", "expires", "fair", "key", "key_until", "replace"]
     edited = call.json("schedules", "edit", "digest", "daily", "--priority", "0", "--inherit", "queue", *digest)
-    assert (edited["inherited"], edited["queue"]) == (["queue", "max_attempts", "expires", "fair"], "default")
+    assert (edited["inherited"], edited["queue"]) == (
+        ["queue", "max_attempts", "expires", "fair", "key", "key_until", "replace"],
+        "default",
+    )
     both = call.result("schedules", "edit", "digest", "daily", "--queue", "slow", "--inherit", "queue", *digest)
     assert "both given and inherited" in both.output

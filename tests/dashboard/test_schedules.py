@@ -126,6 +126,6 @@ def test_an_empty_field_follows_the_task_and_an_edit_keeps_that(app):
     post(client, "/schedules/edit", NEW | {"queue": "", "priority": "0"})
     form = fields(client.get("/schedules/edit", query_string=KEY))
     post(client, "/schedules/edit", form)
-    assert app.schedules()[0].inherited == ("queue", "max_attempts", "expires", "fair")
+    assert app.schedules()[0].inherited == ("queue", "max_attempts", "expires", "fair", "key", "key_until", "replace")
     post(client, "/schedules/edit", form | {"queue": "default", "priority": ""})
-    assert app.schedules()[0].inherited == ("priority", "max_attempts", "expires", "fair")
+    assert app.schedules()[0].inherited == ("priority", "max_attempts", "expires", "fair", "key", "key_until", "replace")

@@ -91,7 +91,7 @@ def test_no_job_is_left_for_the_next_test(project: Project, options: list[str]) 
 
 @_kinds("sqlite-memory")
 def test_the_manuals_recipes_run_with_both_kinds_of_task(project: Project) -> None:
-    assert "Ran 24 tests" in project.run(*TEST, "bakery.recipe_cases")
+    assert "Ran 26 tests" in project.run(*TEST, "bakery.recipe_cases")
 
 
 @_kinds("postgres")

@@ -114,4 +114,6 @@ def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_o
             worker.terminate()
     with deploy(3)["app"] as app, working(app):
         check_run(app, 3, __version__)
-        assert [each.inherited for each in app.schedules()] == [("queue", "priority", "expires", "fair")]
+        assert [each.inherited for each in app.schedules()] == [
+            ("queue", "priority", "expires", "fair", "key", "key_until", "replace")
+        ]

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from rota import Rota, TaskDefaults
+from rota import Rota, TaskDefaults, current_job
 from rota.http import option_schemas
 from rota.http.access import OPTIONS
 from rota.http.enqueue import CallOptions
@@ -64,6 +64,19 @@ def test_enqueue_prefers_using_to_the_task_and_the_task_to_the_defaults():
     assert jobs["declared expires"]["expires_at"] == 800_000_000
     for name in DECLARED.keys() - DEFAULTS.keys():
         assert jobs[f"declared {name}"] == jobs[f"using {name}"] != jobs["no option"]
+
+
+def test_none_switches_a_declared_option_off(memory):
+    jobs = jobs_of_enqueue(False)
+    kept = {"queue": "usual", "priority": 1, "max_attempts": 7, "context": {"rota.timeout": 0}}
+    assert jobs["all switched off"] == jobs["no option"] | kept
+    assert jobs["key switched off"] == jobs["no option"] | {"state": "scheduled", "due": 30_000_000}
+    assert jobs["lasting key switched off"] == jobs["using key"]
+    task = memory.task(name="task", delay=60, timeout=5, keep_result=True)(lambda: [current_job()._attempt.timeout])
+    job = task.using(delay=None, timeout=None).enqueue()
+    memory.drain()
+    assert job.result() == [None]
+    task.using(delay=None).save_schedule("0 3 * * *")
 
 
 def test_a_call_by_name_whose_fairness_key_cannot_be_computed_is_stored_without_one(memory):

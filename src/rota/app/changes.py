@@ -42,11 +42,13 @@ def apply(client: ClientProtocol, connection: object, move: Transition, ids: Seq
                 log.warning("the transaction committed, but job %s refused its %s: %s", actual.id, move, why)
         return changed
 
+    deferred = DeferredCall(store, adapter, f"{move} was not made", after_commit, ids)
     if move in (Transition.CANCEL, Transition.DELETE):
+        deferred.ends_jobs = True
         for insert in pending_inserts(adapter):
             insert.hold_back(ids)
     is_returned = False
-    adapter.after_commit(deferred := DeferredCall(store, adapter, f"{move} was not made", after_commit, ids))
+    adapter.after_commit(deferred)
     client.app._lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the change
     is_returned = True
     return deferred.result or expected

@@ -255,6 +255,10 @@ class Client:
         """Return the connection whose transaction a signal or a change to a schedule joins, if any."""
         return self._connection_or_scope(connection)
 
+    def expected_post(self, id: str, connection: object) -> Inserted | None:
+        """Return the result of a post to a key that waits for a commit elsewhere. It cannot show whether the key is taken."""
+        return Inserted(id)
+
     def check_task(self, job: NewJob) -> None:
         """Raise unless the task is declared here, and then takes these arguments, or was declared by a worker."""
         if (task := self.app.tasks.get(job.task)) is not None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from rota.model import NewJob
+from rota.model import Inserted, NewJob
 from rota.rules.options import Options
 from rota.rules.schedules.runs import Timing
 from rota.stores.base import SignalStore
@@ -25,6 +25,7 @@ class ClientProtocol(Protocol):
     test_transactions: Observer | None
 
     def check_task(self, job: NewJob) -> None: ...
+    def expected_post(self, id: str, connection: object) -> Inserted | None: ...
     def with_declared_key(self, job: NewJob) -> NewJob: ...
     def declared_schedule(self, task: str, name: str) -> Timing | None: ...
     def defaults(self, name: str, connection: object = None) -> Options: ...

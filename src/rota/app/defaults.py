@@ -10,7 +10,7 @@ from rota._utils.clock import monotonic
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, NotSupported
 from rota.model import TaskRow
-from rota.rules.options import Options, with_call_fields
+from rota.rules.options import Options, stored_options
 from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.app_protocol import App
@@ -80,7 +80,6 @@ class TaskDefaults:
     def _remember(self, name: str, row: TaskRow | None) -> Options:
         if row is None:
             return Options()
-        options = Options(queue=row.queue, priority=row.priority, max_attempts=row.max_attempts, expires=row.expires)
-        options = with_call_fields(options, row.call_defaults)
+        options = stored_options(row)
         self._cache[name] = (monotonic(), options)
         return options

@@ -94,7 +94,7 @@ class ScheduleEdit:
         if new:
             if (known := client.app.tasks.get(task)) is not None and known.fair is not None:
                 job = replace(job, fair=known.fair.add_to(job, *known.signature.decode(job.args)).fair)
-            if options.computes_key and job.key is None:
+            if options.computes_key and form.key is None:
                 template = new_job("", task, job.args, None, options)
                 job = replace(job, **{name: getattr(client.with_declared_key(template), name) for name in _KEY_FIELDS})
             rule = partial(changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))

@@ -32,7 +32,7 @@ from rota.errors import NotSupported
 from rota.rules.limits import ConcurrencyOption, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL
-from rota.rules.options import CALL_DEFAULTS, Options, Parents, apply, with_call_defaults
+from rota.rules.options import CALL_DEFAULTS, OMITTED, Options, Parents, apply, given_options, with_call_defaults, without_none
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
 from rota.rules.settings import Keep, StrictSteps
@@ -43,6 +43,7 @@ from rota.tasks.task import CALL_OPTIONS, BoundTask, CallDefaults, Calls
 P = ParamSpec("P")
 R = TypeVar("R")
 F = TypeVar("F", bound=Callable[..., Any])
+_JOB_OPTIONS = frozenset(CALL_OPTIONS) - {"priority"}
 
 
 @hint_attributes("django task")
@@ -87,27 +88,26 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         queue_name: str | None = None,
         run_after: datetime | timedelta | None = None,
         backend: str | None = None,
-        key: str | None = None,
-        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
+        key: str | None = OMITTED,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
         max_attempts: int | None = None,
-        expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = None,
-        max_delay: float | timedelta | str | None = None,
+        expires: float | timedelta | str | datetime | None = OMITTED,
+        replace: bool | None = OMITTED,
+        max_delay: float | timedelta | str | None = OMITTED,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
-        timeout: float | timedelta | str | None = None,
+        timeout: float | timedelta | str | None = OMITTED,
         halt: bool | None = None,
-        fair: object = None,
+        fair: object = OMITTED,
         metadata: Mapping[str, str] | None = None,
     ) -> Self:
         """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""
-        given = {name: value for name, value in locals().items() if name in CALL_OPTIONS and name != "priority"}
-        job_options = {**self.job_options, **_given(**given)}
+        job_options = {**self.job_options, **given_options(locals(), _JOB_OPTIONS)}
         if isinstance(after, Iterator):  # the options are applied again at each enqueue
             job_options["after"] = list(after)
         apply(with_call_defaults(Options(), self.call_defaults), job_options)  # validate now, not at enqueue time
-        changes = _given(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
+        changes = without_none(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
 
     def enqueue_many(self, calls: Calls) -> list[RotaTaskResult[R]]:
@@ -311,8 +311,4 @@ def declared_options(task: Any) -> dict[str, Any]:
     if not isinstance(task, RotaTask):
         return {}
     own = {name: value for name in TASK_OPTIONS if (value := getattr(task, name)) is not UNSET}
-    return _given(name=task.job_name) | own | dict(task.call_defaults)
-
-
-def _given(**options: Any) -> dict[str, Any]:
-    return {name: value for name, value in options.items() if value is not None}
+    return without_none(name=task.job_name) | own | dict(task.call_defaults)

@@ -16,6 +16,7 @@ from rota.app.app import new_task
 from rota.app.client import Client
 from rota.app.together import Together
 from rota.django.config import Config
+from rota.django.pending_keys import pending_duplicates
 from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
 from rota.errors import ConfigError, JobNotFound, NotSupported, StoreError
@@ -75,13 +76,33 @@ class _ProjectClient(Client):
         config = self._store.config
         if connection is None:
             connection = open_transaction(config)
-        is_derived = store_in_use(self._app) is self._store and self._store.is_derived
-        if is_derived and getattr(connection, "alias", None) == config.database:
-            # No fallback to `on_commit`: here a mismatch means that the job would go to the wrong database.
-            adapter = sync_adapter(connection, "enqueue")
-            first, jobs = peek(jobs)
-            return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
-        return super()._insert(jobs, connection)
+        if not self._is_stores_database(connection):
+            return super()._insert(jobs, connection)
+        if store_in_use(self._app) is not self._store:
+            return self._insert_in_test(list(jobs), connection)
+        # No fallback to `on_commit`: here a mismatch means that the job would go to the wrong database.
+        adapter = sync_adapter(connection, "enqueue")
+        first, jobs = peek(jobs)
+        return insert_through(self._store.open_for_transaction(), adapter, first, jobs, self.app.now)
+
+    def _insert_in_test(self, jobs: list[NewJob], connection: object) -> list[Inserted]:
+        """Report duplicates at once, as the project's database would, although the test's store cannot join the transaction."""
+        inserted = super()._insert(jobs, connection)
+        if all(job.key is None for job in jobs):
+            return inserted
+        duplicates = self._pending_duplicates()
+        return [duplicates.get(each.id) or each for each in inserted]
+
+    def expected_post(self, id: str, connection: object) -> Inserted | None:
+        duplicates = self._pending_duplicates() if self._is_stores_database(connection) else {}
+        return duplicates.get(id, Inserted(id))
+
+    def _pending_duplicates(self) -> dict[str, Inserted | None]:
+        return pending_duplicates(self._app._lazy_store.open_for_transaction(), self.app.now())
+
+    def _is_stores_database(self, connection: object) -> bool:
+        """Return whether, outside tests, the store is in this connection's database."""
+        return self._store.is_derived and getattr(connection, "alias", None) == self._store.config.database
 
     def joined_connection(self, connection: object) -> object:
         return super().joined_connection(connection) or open_transaction(self._store.config)

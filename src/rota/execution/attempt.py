@@ -311,7 +311,7 @@ class Attempt:
     @property
     def timeout(self) -> Micros | None:
         """How long the task function may run: the job's own timeout, or else its task's."""
-        return self.task.timeout if self.job.context is None else timeout_in(self.job.context) or self.task.timeout
+        return self.task.timeout if self.job.context is None else timeout_in(self.job.context, self.task.timeout)
 
     @property
     def raised(self) -> Raised | None:

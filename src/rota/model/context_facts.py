@@ -43,7 +43,7 @@ class Fact(Generic[_T]):
 
 
 TIMEOUT = Fact("rota.timeout", float)
-"""The job's own timeout, in seconds."""
+"""The job's own timeout, in seconds. Zero means no limit."""
 SCHEDULE = Fact("rota.schedule", tuple[str, Micros])
 """The name of a periodic job's schedule, and the time of its run."""
 OWNER = Fact("rota.user", str)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 from msgspec import Struct
 
@@ -27,6 +28,11 @@ class StoredSchedule(Struct, frozen=True):
     """The options that follow the task. `None` if 0.3.0 wrote it last, so use `rules.schedule_options.inherited`."""
     unknown: str = ""
     """The fields that a later release added, as JSON and nested as they were stored. The store writes them back."""
+    inherited_key: tuple[tuple[str, Any], ...] | None = None
+    """The options of the unique key that follow the task, each with its last value. `None` if 0.5.0 created the schedule.
+
+    That release would drop them from `inherited`. It keeps this field, so a job with another value shows that it has set one.
+    """
 
     @property
     def key(self) -> ScheduleKey:

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Protocol
 from uuid import UUID
 
-from msgspec import Struct, structs
+from msgspec import UNSET, Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_duration, to_timestamp
 from rota._utils.ids import is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import NEVER, Dependency, Edit, NewJob
+from rota.model import NEVER, Dependency, Edit, NewJob, TaskRow
 from rota.model.context_facts import METADATA, TIMEOUT
 from rota.rules.limits.key_text import KEY_TYPES, fair_text
 from rota.rules.times import time_or_duration, timestamp_of
@@ -31,6 +31,21 @@ DEFAULTS = ("queue", "priority", "max_attempts", "expires")
 CALL_DEFAULTS = ("key", "key_until", "replace", "delay", "max_delay")
 """The other options of `using` that a task may declare. Workers store the fields that they set; see `call_fields`."""
 _CALL_FIELDS = ("key", "computes_key", "key_waiting", "key_for", "replace", "delay", "max_delay")
+OMITTED: Any = UNSET
+"""The default of the options of `using` that `None` switches off."""
+NO_TIMEOUT: Micros = 0
+"""The timeout of a job that has switched its task's off. Workers of 0.5.0 take it for invalid, and apply the task's."""
+_OFF: dict[str, dict[str, Any]] = {
+    "key": {"key": None, "computes_key": False, "key_waiting": False, "key_for": None, "replace": False, "max_delay": None},
+    "key_until": {"key_waiting": False, "key_for": None},
+    "replace": {"replace": False, "max_delay": None},
+    "delay": {"delay": 0},
+    "max_delay": {"max_delay": None},
+    "expires": {"expires": None, "expires_at": None},
+    "timeout": {"timeout": NO_TIMEOUT},
+    "fair": {"fair": None, "computes_fair": False},
+}
+"""The options that `None` switches off, each with the fields of `Options` that this sets."""
 
 _LATEST_EXPIRY: Micros = 2**53
 """The latest time that every store holds exactly, in the year 2255."""
@@ -81,6 +96,8 @@ class Options(Struct, frozen=True, kw_only=True):
     """Sorted by name, so that equal metadata puts the items of a batch into one group."""
     computes_key: bool = False
     """Whether the task derives the key from each call, unless `key` is set."""
+    computes_fair: bool = True
+    """Whether the task's function for the fairness key applies, if it has one."""
 
     @property
     def has_key(self) -> bool:
@@ -98,14 +115,29 @@ Parents = HasId | str | Iterable[HasId | str]
 """One job or several, each as a handle or an id."""
 
 
+def given_options(arguments: Mapping[str, Any], names: Container[str]) -> dict[str, Any]:
+    """Return those arguments of `using` that set one of these options, or switch it off."""
+    return {
+        name: value for name, value in arguments.items() if value is not (OMITTED if name in _OFF else None) and name in names
+    }
+
+
+def without_none(**options: Any) -> dict[str, Any]:
+    """Return the options for `using` from a source in which `None` means "not given", so that it switches nothing off."""
+    return {name: value for name, value in options.items() if value is not None}
+
+
 def apply(base: Options, given: Mapping[str, Any]) -> Options:
-    """Return `base` with these options of `using` set, unless they are `None`. Raises `ConfigError` for an invalid one."""
+    """Return `base` with these options of `using` set or switched off. Raises `ConfigError` for an invalid one."""
     changes: dict[str, Any] = {}
     if given.get("delay") is not None and given.get("run_at") is not None:
         raise ConfigError("delay and run_at are both given: pass one of them")
     for name, value in given.items():
         if value is not None and name not in ("after", "when"):
             changes |= _fields(name, value)
+    for name, value in given.items():
+        if value is None:
+            changes |= _switched_off(base, name)
     if given.get("replace") is False:
         changes.setdefault("max_delay", None)
     if given.get("after") is not None or given.get("when") is not None:
@@ -118,6 +150,13 @@ def apply(base: Options, given: Mapping[str, Any]) -> Options:
     return options
 
 
+def _switched_off(base: Options, name: str) -> dict[str, Any]:
+    """Return the fields that `None` sets. Where it removes nothing, the options that need this one are still refused."""
+    if (name == "key" and not base.has_key) or (name == "replace" and not base.replace):
+        return {}
+    return _OFF.get(name, {})
+
+
 def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
     """Return `base` with a task's `CALL_DEFAULTS`, of which `key` may be a function. Raises `ConfigError`."""
     given = {name: declared.get(name) for name in CALL_DEFAULTS}
@@ -128,7 +167,7 @@ def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
             f"key={brief(key)} is no template, so all jobs of the task would share it: pass a function of the task's "
             'arguments, such as key=lambda id: f"doc:{id}"'
         )
-    options = apply(base, given)
+    options = apply(base, without_none(**given))
     if given["key_until"] is not None and not options.has_key:
         raise ConfigError("key_until says how long the unique key lasts: pass a key with it")
     return options
@@ -139,16 +178,18 @@ def call_fields(options: Options) -> dict[str, Any]:
     return {name: value for name in _CALL_FIELDS if (value := getattr(options, name))}
 
 
-def with_call_fields(base: Options, fields: Mapping[str, Any]) -> Options:
-    """The reverse of `call_fields`. A field of a later release is ignored."""
-    return structs.replace(base, **{name: fields[name] for name in _CALL_FIELDS if name in fields})
+def stored_options(task: TaskRow) -> Options:
+    """Return the options that a worker has stored for a task. A field of a later release is ignored."""
+    fields = {name: task.call_defaults[name] for name in _CALL_FIELDS if name in task.call_defaults}
+    return Options(**{name: getattr(task, name) for name in DEFAULTS}, **fields)
 
 
 def changed(
     base: Options, queue: Any, priority: Any, delay: Any, run_at: Any, key: Any, key_until: Any, max_attempts: Any, **more: Any
 ) -> Options:
     """`apply` in its released form."""
-    return apply(base, {name: value for name, value in locals().items() if name not in ("base", "more")} | more)
+    given = {name: value for name, value in locals().items() if name not in ("base", "more")}
+    return apply(base, without_none(**given, **more))
 
 
 def _fields(name: str, value: Any) -> dict[str, Any]:
@@ -261,13 +302,15 @@ def check_timeout(name: str, timeout: Duration) -> Micros:
     return span
 
 
-def timeout_in(context: str | None) -> Micros | None:
-    """Return the timeout that a job was enqueued with: `None` if it has none, or if it cannot be read."""
+def timeout_in(context: str | None, default: Micros | None = None) -> Micros | None:
+    """Return the job's own timeout, or `None` if it is switched off. Return `default` if it is missing or cannot be read."""
     seconds = TIMEOUT.read(context)
-    try:
-        return None if seconds is None else check_timeout("timeout", seconds)
-    except ValueError:
+    if seconds == NO_TIMEOUT:
         return None
+    try:
+        return default if seconds is None else check_timeout("timeout", seconds)
+    except ValueError:
+        return default
 
 
 def new_job(id: str, task: str, args: str, context: str | None, options: Options) -> NewJob:
@@ -287,11 +330,14 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
 
 
 def explicit_options(before: frozenset[str], requested: Mapping[str, object]) -> frozenset[str]:
-    """Return the names of the options that are set after applying `requested`, in which `None` means unchanged.
+    """Return the names of the options that are set or switched off after applying `requested`.
 
-    `delay` and `run_at` replace each other.
+    `delay` and `run_at` replace each other. A delay that is switched off does not count, because it goes with any time.
     """
-    new = {name for name, value in requested.items() if value is not None}
+    new = {name for name, value in requested.items() if value is not None or name in _OFF}
+    if "delay" in new and requested["delay"] is None:
+        new.remove("delay")
+        before -= {"delay"}
     replaced = {"run_at" if name == "delay" else "delay" for name in new & {"delay", "run_at"}}
     return (before - replaced) | new
 

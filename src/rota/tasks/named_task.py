@@ -13,7 +13,7 @@ from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.rules.messages import ID_UNTIL, call_of
-from rota.rules.options import Options, UserConnection, apply, check_name, new_job
+from rota.rules.options import Options, UserConnection, apply, check_name, explicit_options, new_job
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.runs import timing_of
@@ -104,9 +104,9 @@ class NamedTask(Configurable["NamedTask"]):
             timing_of(when), *self._template(args, kwargs, await self._aoptions()), self._connection
         )
 
-    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> tuple[NewJob, set[str]]:
+    def _template(self, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> tuple[NewJob, frozenset[str]]:
         """Return the job of a schedule, and the names of the options that are given."""
-        given = {name for each in self._changes for name, value in each.items() if value is not None}
+        given = reduce(explicit_options, self._changes, frozenset[str]())
         check_schedule_options(self.name, options, given)
         text = encode_untyped(args, kwargs, self._client.max_payload)
         job = new_job("", self.name, text, self._client.capture_context(text), undelayed(options))
@@ -114,7 +114,8 @@ class NamedTask(Configurable["NamedTask"]):
         return self._keyed(job, options), given
 
     def _keyed(self, job: NewJob, options: Options) -> NewJob:
-        job = self._client.with_declared_fair(job)
+        if options.computes_fair:
+            job = self._client.with_declared_fair(job)
         return self._client.with_declared_key(job) if options.computes_key and job.key is None else job
 
     def _new_jobs(self, calls: Calls, options: Options) -> Iterator[NewJob]:

@@ -35,7 +35,18 @@ from rota.model.admin import Retention
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL, call_of
-from rota.rules.options import DEFAULTS, Options, Parents, UserConnection, apply, call_fields, explicit_options, new_job
+from rota.rules.options import (
+    DEFAULTS,
+    OMITTED,
+    Options,
+    Parents,
+    UserConnection,
+    apply,
+    call_fields,
+    explicit_options,
+    given_options,
+    new_job,
+)
 from rota.rules.retry import RetryPolicy
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
@@ -135,24 +146,27 @@ class Configurable(Generic[U_co]):
         *,
         queue: str | None = None,
         priority: int | None = None,
-        delay: float | timedelta | str | None = None,
+        delay: float | timedelta | str | None = OMITTED,
         run_at: datetime | str | None = None,
-        key: str | None = None,
-        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
+        key: str | None = OMITTED,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
-        expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = None,
-        max_delay: float | timedelta | str | None = None,
+        expires: float | timedelta | str | datetime | None = OMITTED,
+        replace: bool | None = OMITTED,
+        max_delay: float | timedelta | str | None = OMITTED,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
-        timeout: float | timedelta | str | None = None,
+        timeout: float | timedelta | str | None = OMITTED,
         halt: bool | None = None,
-        fair: object = None,
+        fair: object = OMITTED,
         metadata: Mapping[str, str] | None = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
+
+        `None` switches off `key`, `key_until`, `replace`, `delay`, `max_delay`, `expires`, `timeout` or `fair`, even if the
+        task declares it. For the other options, it is the same as omitting them.
 
         `delay` (seconds or a `timedelta`) or `run_at` (an aware `datetime`) sets when the job is due. Raises `ConfigError` for
         an invalid option.
@@ -196,7 +210,7 @@ class Configurable(Generic[U_co]):
         >>> connection.close()
         >>> app.close()
         """
-        given = {name: value for name, value in locals().items() if value is not None and name in CALL_OPTIONS}
+        given = given_options(locals(), _CALL_OPTION_SET)
         if connection is not None:
             check_known(connection)
         return self._with(given, self._connection if connection is None else connection)
@@ -207,6 +221,7 @@ class Configurable(Generic[U_co]):
 
 CALL_OPTIONS = tuple(name for name in inspect.signature(Configurable.using).parameters if name not in ("self", "connection"))
 """The options of `using` that describe a job."""
+_CALL_OPTION_SET = frozenset(CALL_OPTIONS)
 
 
 class _UnlessSet:
@@ -449,7 +464,8 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             if client.app._task_defaults is defaults:
                 return job
             other = self._source._copy_for(client)
-            return other._completed(new_job("", job.task, job.args, None, undelayed(self._options_for(other))), args, kwargs)
+            options = undelayed(self._options_for(other))
+            return other._completed(new_job("", job.task, job.args, None, options), args, kwargs, options)
 
         task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
         if is_run_time(sys._getframe(1), task.client.app._lazy_store.is_open):
@@ -498,7 +514,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         job = new_job(
             "", task.name, text, task.client.capture_context(text) if with_context else None, undelayed(self._options)
         )
-        return task._completed(job, args, kwargs)
+        return task._completed(job, args, kwargs, self._options)
 
     def _map(self, iterables: Sequence[Any], **settings: Any) -> mapping.Map:
         return mapping.Map(self._task, self._options, self._connection, self._new_job, iterables, **settings)
@@ -523,10 +539,10 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
             is_complete = task.fair is None and task.unique_key is None and task._recorder is None and task.batching is None
-            return new if is_complete else task._completed(new, args, kwargs)
+            return new if is_complete else task._completed(new, args, kwargs, self._options)
         is_item = task.batching is not None
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits, is_item):
-            return task._completed(job, args, kwargs)
+            return task._completed(job, args, kwargs, self._options)
         options = inspect.signature(self.using).parameters
         if name := next((name for name in kwargs if name in options and not task.signature.has_parameter(name)), None):
             failure.args = (f"{failure}. If {name} is meant as an option of the job, write task.using({name}=…).enqueue(…)",)
@@ -683,11 +699,14 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         client = self.client
         return self if client.app._task_defaults is self._app_defaults else self._copy_for(client)
 
-    def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
+    def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         """Add what the task derives from a call."""
         job = job if self._recorder is None else self._recorder.recorded(job, args)
-        job = job if self.unique_key is None else self.unique_key.add_to(job, args, kwargs)
-        return job if self.fair is None else self.fair.add_to(job, args, kwargs)
+        if self.unique_key is not None and options.computes_key:
+            job = self.unique_key.add_to(job, args, kwargs)
+        if self.fair is not None and options.computes_fair:
+            job = self.fair.add_to(job, args, kwargs)
+        return job
 
     def __set_name__(self, owner: type, name: str) -> None:
         if self.is_method:

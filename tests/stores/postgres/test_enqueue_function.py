@@ -211,3 +211,36 @@ def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
         finally:
             db.execute("reset role; drop owned by sender; drop role sender")
         assert ([job.id for job in odd.jobs()], list(app.jobs())) == ([str(id)], [])
+
+
+def test_the_last_call_wins_with_the_documented_privileges_and_no_call_fails_without(app, db):
+    ran, warnings = [], []
+
+    def send(version):
+        return enqueue(db, f"'t', '[{version}]', key => 'k'")
+
+    @app.task(name="t", key=lambda version: "k", replace=True, retry=0)
+    def index(version):
+        ran.append(version)
+        if version == 2:
+            send(3)
+            send(4)
+            raise ConnectionError
+
+    app.declare()
+    db.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
+    db.execute("create role debouncer")
+    try:
+        db.execute(f"{examples()[-1]} set role sender".replace("sender", "debouncer").encode())
+        assert send(1) == send(2)
+        app.drain()
+        assert (ran, warnings) == ([2, 4], [])
+        db.execute("reset role; revoke update on rota_jobs from debouncer; revoke all on rota_links from debouncer")
+        db.execute("set role debouncer")
+        assert send(2) == send(5)
+        app.drain()
+    finally:
+        db.execute("reset role; drop owned by debouncer; drop role debouncer")
+    assert 3 in ran
+    assert "keeps its older arguments" in warnings[0]
+    assert "may run before the older job" in warnings[1]

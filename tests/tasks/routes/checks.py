@@ -13,7 +13,7 @@ from rota import ConfigError
 from rota._utils.clock import SECOND
 from rota.model import Filter, State, Transition
 from tasks.routes.senders import ENQUEUE, Refused, Site, run_schedules
-from tasks.routes.table import CASES, DEFAULTS, PARENT, differences, refusal
+from tasks.routes.table import CASES, DEFAULTS, PARENT, Case, differences, refusal
 
 DAY = 86_400 * SECOND
 ROUTE_FACTS = ("rota.schedule", "rota.parameters")
@@ -60,24 +60,26 @@ def with_key(case, needs_key):
 def fault_of(site, route, case, transaction=None):
     needs_key = route.kind == "post"
     jobs, error = outcome(site, route, with_key(case, needs_key), transaction)
+    if not route.switches_off:
+        case = case.without_none()
     if pattern := refusal(route, case):
         if jobs or not re.search(pattern, error):
             return f"expected the refusal {pattern!r}, got {len(jobs)} jobs and {error!r}"
         return None
     if error or len(jobs) != 1:
         return f"expected one job, got {len(jobs)} and {error!r}"
-    expected = jobs_of_enqueue(needs_key)[case.name] | differences(route, case)
+    expected = jobs_of_enqueue(needs_key, route.switches_off)[case.name] | differences(route, case)
     return ", ".join(
         f"{name} is {value!r}, not {expected[name]!r}" for name, value in jobs[0].items() if value != expected[name]
     )
 
 
 @cache
-def jobs_of_enqueue(needs_key):
+def jobs_of_enqueue(needs_key, switches_off=True):
     """Return the job that `enqueue` stores for each case, by the case's name."""
     jobs = {}
     with Site("memory://", {}) as plain, Site("memory://", DEFAULTS) as with_defaults:
-        for case in CASES:
+        for case in CASES if switches_off else map(Case.without_none, CASES):
             [jobs[case.name]], _ = outcome(with_defaults if case.defaults else plain, ENQUEUE, with_key(case, needs_key))
     return jobs
 

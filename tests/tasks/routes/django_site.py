@@ -62,7 +62,7 @@ def in_djangos_words(options):
 def django_task(site, case):
     options = in_djangos_words(case.using)
     if "delay" in options:
-        options["run_after"] = timedelta(seconds=options.pop("delay"))
+        options["run_after"] = timedelta(seconds=options.pop("delay") or 0)
     return site.task(case).using(**options)
 
 

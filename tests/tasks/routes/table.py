@@ -1,6 +1,6 @@
 """The options of a job, where each can come from, and what each route refuses or leaves out."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 
 PARENT = object()
@@ -46,6 +46,9 @@ class Case:
     def options(self):
         return self.defaults | self.task | self.using
 
+    def without_none(self):
+        return replace(self, using={name: value for name, value in self.using.items() if value is not None})
+
 
 _TOGETHER = ("queue", "priority", "max_attempts")
 """Every job has these, so they select no code path, and can share the cases that have `DEFAULTS`."""
@@ -61,6 +64,9 @@ CASES = [
     Case("key over a debounce", using={"key": "k"}, task=DEBOUNCE),
     Case("debounce switched off", using={"replace": False}, task=DEBOUNCE),
     Case("delay switched off", using={"delay": 0}, task={"delay": 30}),
+    Case("all switched off", dict.fromkeys(EXAMPLES.keys() - {"delay"}), COMPUTED_KEY | {"replace": True}, DEFAULTS),
+    Case("key switched off", using={"key": None}, task=DEBOUNCE),
+    Case("lasting key switched off", using={"key_until": None}, task={"key": "k", "key_until": "1h"}),
     Case("defaults", defaults=DEFAULTS),
     Case("task over defaults", task=OVER_DEFAULTS, defaults=DEFAULTS),
     # Rota's own defaults, which a route could take for options that were not given.
@@ -72,7 +78,7 @@ SQL_PARAMETERS = {"queue", "priority", "max_attempts", "run_at", "delay", "key",
 
 def refusal(route, case):
     """Return a pattern for the error with which the route refuses the case, or `None` if it must store the job."""
-    given = case.using.keys()
+    given = {name for name, value in case.using.items() if value is not None}
     options = {name for name, value in case.options.items() if value}
     expires_at_a_time = isinstance(case.using.get("expires"), datetime)
     command_line = [
@@ -82,7 +88,10 @@ def refusal(route, case):
     refusals = {
         "gather": [(options & {"key", "after", "sequence"}, "a gather cannot have")],
         "map": [("key" in options, "omit key|declares a key")],
-        "post": [(options & {"key_until", "replace", "after", "sequence"}, "key_until|replace|after|sequence")],
+        "post": [
+            ("key" in case.using.keys() - given, "post needs the key"),
+            (options & {"key_until", "replace", "after", "sequence"}, "key_until|replace|after|sequence"),
+        ],
         "schedule": [
             (given & {"delay", "run_at"}, "omit delay and run_at"),
             (given & {"after", "sequence"}, "cannot wait for other jobs"),
@@ -92,8 +101,6 @@ def refusal(route, case):
         "file": [*command_line, ("key" in given, "describes a single job")],
         "sql": [
             (given - SQL_PARAMETERS, "function rota_enqueue.* does not exist"),
-            (case.using.get("key_until") == "started", 'type interval: "started"'),
-            ("replace" in options or case.task.get("key_until") == "started", "which SQL cannot do"),
         ],
     }.get(route.kind, [])
     if not route.has_code:

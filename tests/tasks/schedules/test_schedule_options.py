@@ -91,3 +91,43 @@ def test_a_moved_schedule_still_follows_its_task(deploy):
     old.tasks["poll"].using(priority=1).save_schedule(HOURLY, 3)
     move(old.url, old.url.replace("jobs.db", "other.db"))
     assert next_run(deploy("other.db", **NEW))[:2] == ("feeds", 1)
+
+
+def next_key(app):
+    """Return the key of the next run's job, whether it lasts, and whether it is debounced."""
+    next_run(app)
+    [job] = app.jobs()
+    row = job.row
+    job.delete()
+    return row.key, any(app.release_key("poll", each.key) for each in app.lasting_keys()), row.replaced is not None
+
+
+def test_the_key_follows_the_task(deploy):
+    deploy().tasks["poll"].save_schedule(HOURLY, 3)
+    assert next_key(deploy(key=lambda feed: f"feed {feed}", key_until="1d")) == ("feed 3", True, False)
+    assert next_key(deploy(key=lambda feed: 1 / 0)) == ("feed 3", False, False)
+    deploy(key="all", replace=True)
+    assert next_key(deploy(has_task=False)) == ("all", False, True)
+    assert next_key(deploy()) == (None, False, False)
+
+
+def test_a_key_option_that_is_given_or_switched_off_stays(deploy):
+    old, new = deploy(key="old").tasks["poll"], deploy(key="new", replace=True)
+    for using, expected in [
+        ({"key": "own"}, ("own", False, True)),
+        ({"key": None}, (None, False, False)),
+        ({"key_until": "1d"}, ("new", True, False)),
+    ]:
+        old.using(**using).save_schedule(HOURLY, 3)
+        assert next_key(new) == expected
+
+
+def test_a_key_that_the_last_release_has_set_stays(deploy):
+    deploy().tasks["poll"].save_schedule(HOURLY, 3)
+    app = deploy(key="new")
+    app.store.change_schedule(
+        KEY, lambda found, now: replace(found, stored=replace(found.stored, inherited_key=None)), app.now()
+    )
+    assert next_key(app)[0] == "new"
+    change_job(app, key="own")
+    assert next_key(app)[0] == "own"

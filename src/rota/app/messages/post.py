@@ -128,12 +128,12 @@ class PostToKey:
             after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
             if after_commit is None:
                 raise
-        # A Django transaction in another database. As for an enqueue, the result cannot show whether the key is taken.
-        after_commit(
-            deferred := DeferredCall(store, adapter, "message was not sent", lambda _: self._send_alone(), [self._message.job])
-        )
+        # A Django transaction in another database.
+        deferred = DeferredCall(store, adapter, "message was not sent", lambda _: self._send_alone(), [self._message.job])
+        deferred.envelope = self.envelope
+        after_commit(deferred)
         self._client.app._lazy_store.open_for_transaction()  # under Django's `TestCase`, this posts it
-        return deferred.result if deferred.done else Inserted(self._message.job)
+        return deferred.result if deferred.done else self._client.expected_post(self._message.job, self._connection)
 
     async def asend(self) -> Inserted | None:
         client = self._client

@@ -74,7 +74,7 @@ def form(page: Page) -> Response:
         "args": job.args if is_public else "",
         "queue": "" if "queue" in schedule.inherited else job.queue,
         "priority": "" if "priority" in schedule.inherited else str(job.priority),
-        "key": job.key or "",
+        "key": "" if "key" in schedule.inherited else job.key or "",
     }
     return _render_form(page, values)
 
@@ -85,7 +85,9 @@ def save(page: Page) -> Response:
     new = "new" in values
     task, name = (values[field].strip() if new else values[field] for field in ("task", "name"))
     try:
-        change = ScheduleEdit.from_form(page.app._client, task, name, _form_of(values), new=new)
+        change = ScheduleEdit.from_form(
+            page.app._client, task, name, _form_of(values, None if new else _find(page, values)), new=new
+        )
         if "preview" in values and (stored := change.preview().stored) is not None:
             return _render_form(page, values, preview=listed_stored(stored, page.now))
         change.apply()
@@ -165,7 +167,10 @@ def _render_form(
     )
 
 
-def _form_of(values: Mapping[str, str]) -> ScheduleForm:
+def _form_of(values: Mapping[str, str], old: Schedule | None) -> ScheduleForm:
+    """An empty field follows the task, but a key that is switched off stays so."""
+    has_no_key = old is not None and old.job is not None and old.job.key is None
+    may_inherit = ("queue", "priority") if has_no_key else ("queue", "priority", "key")
     when, zone, catch_up, args, queue = (
         values.get(field, "").strip() for field in ("when", "zone", "catch_up", "args", "queue")
     )
@@ -178,8 +183,8 @@ def _form_of(values: Mapping[str, str]) -> ScheduleForm:
         args=_arguments(args) if args else None,
         queue=queue or None,
         priority=forms.integer(values, "priority"),
-        key=values.get("key", "").strip(),
-        inherit=tuple(name for name in ("queue", "priority") if name in values and not values[name].strip()),
+        key=values.get("key", "").strip() or None,
+        inherit=tuple(name for name in may_inherit if name in values and not values[name].strip()),
     )
 
 

@@ -152,7 +152,7 @@ class TaskTraits(Protocol):
 
 def timeout_of(job: JobRow, task: TaskTraits | None) -> Micros | None:
     """Return the job's own timeout, or else its task's."""
-    return timeout_in(job.context) or (None if task is None else task.timeout)
+    return timeout_in(job.context, None if task is None else task.timeout)
 
 
 class Stall(Struct, frozen=True):

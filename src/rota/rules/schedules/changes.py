@@ -91,7 +91,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
 
     @property
     def _given(self) -> set[str]:
-        return {name for name in ("queue", "priority", "max_attempts") if getattr(self, name) is not None}
+        return {name for name in ("queue", "priority", "max_attempts", "key") if getattr(self, name) is not None}
 
 
 def save(

@@ -13,6 +13,7 @@ from rota._utils.clock import SECOND, Micros, machine_now
 from rota.codec.failures import kind_and_message
 from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge
 from rota.model import Inserted, NewJob
+from rota.model.jobs import Envelope
 from rota.stores.base import Store
 
 log = logging.getLogger("rota")
@@ -95,6 +96,10 @@ class DeferredCall(Deferred, Generic[T]):
     result: T | None = None
     is_void = False
     """Set by a test whose class data has used it up."""
+    ends_jobs = False
+    """Whether it cancels or deletes its jobs."""
+    envelope: Envelope | None = None
+    """What it posts to a key."""
 
     def __init__(self, store: Store, adapter: object, what: str, call: Callable[..., T], jobs: Sequence[str] = ()) -> None:
         super().__init__(store)

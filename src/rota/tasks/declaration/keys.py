@@ -22,7 +22,7 @@ class _KeyFunction:
     """Raises `ConfigError` if the option is not a function of the task's arguments."""
 
     _option: str
-    _label: str
+    label: str
 
     def __init__(self, task: str, function: Callable[..., Any], key: Key) -> None:
         self._task = task
@@ -44,14 +44,14 @@ class _KeyFunction:
         for name, value in arguments.items() if job.after else ():
             if isinstance(value, Output) and (self.arguments is None or name in self.arguments):
                 raise ArgumentsError(
-                    f"{self._task}: {name} cannot be a job's output, because the {self._label} reads it: pass a value, or "
+                    f"{self._task}: {name} cannot be a job's output, because the {self.label} reads it: pass a value, or "
                     f"give the key with using({self._option}=…)"
                 )
         return arguments
 
 
 class FairKey(_KeyFunction):
-    _option, _label = "fair", "fairness key"
+    _option, label = "fair", "fairness key"
 
     def add_to(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> NewJob:
         """Return the job with the key for these arguments, unless it has one. Raises `ArgumentsError`."""
@@ -61,7 +61,7 @@ class FairKey(_KeyFunction):
 
 
 class UniqueKey(_KeyFunction):
-    _option, _label = "key", "unique key"
+    _option, label = "key", "unique key"
 
     def add_to(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> NewJob:
         """Like `FairKey.add_to`. If the function returns `None`, the job is not unique."""

@@ -217,11 +217,10 @@ class Map:
             raise ConfigError(f"buffersize={brief(self.buffersize)}: pass a whole number from 1 up")
         if not isinstance(self.kwargs, Mapping | None):
             raise ConfigError(f"kwargs={brief(self.kwargs)}: pass a dict of the arguments that all items share")
-        if self.options.key is not None:
-            raise ConfigError(f"with one key, all items of {task.name}.map would be one job: omit key")
-        if self.options.computes_key:
+        if self.options.has_key:
             raise ConfigError(
-                f"{task.name} declares a key, so items could share a job: use enqueue_many, or map a task without one"
+                f"with a key, items of {task.name}.map could share a job: omit key, or if the task declares a key, switch it "
+                "off with using(key=None)"
             )
         if not task.keep_result and not task.signature.returns_none():
             raise ConfigError(f"{task.name}.map yields results: declare the task with keep_result=True, or with `-> None`")

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.codec import kind_and_message
 from rota.errors import ConfigError
-from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule, TaskRow
-from rota.rules.options import DEFAULTS
-from rota.rules.schedules.options import inherited, updated
+from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule
+from rota.rules.options import DEFAULTS, Options, stored_options
+from rota.rules.schedules.options import inherited, updated, with_task_key
 from rota.rules.schedules.runs import MAX_CLOCK_SKEW, clock_was_corrected, next_step, with_run
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import Locked
@@ -26,6 +26,7 @@ from rota.tasks.hooks.registry import Hooks
 from rota.tasks.schedules.registry import local_time, scheduled_job
 
 if TYPE_CHECKING:
+    from rota.tasks.declaration.keys import FairKey, UniqueKey
     from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -44,40 +45,52 @@ class TaskOptions:
     def __init__(self, store: Store, tasks: Mapping[str, Task[..., Any, Any]] | None = None) -> None:
         self._store = store
         self._tasks = {} if tasks is None else tasks
-        self._rows: dict[str, TaskRow | None] = {}
+        self._stored: dict[str, Options | None] = {}
 
     def apply(self, schedule: StoredSchedule) -> StoredSchedule:
-        """Return the schedule with the current options, apart from the fairness key."""
-        name = schedule.job.task
-        if not inherited(schedule):
+        """Return the schedule with the current options, apart from the keys that the task computes."""
+        if not inherited(schedule) or (options := self._options(schedule.job.task)) is None:
             return schedule
-        if (task := self._tasks.get(name)) is None and name not in self._rows:
-            self._rows[name] = self._store.declared(name)
-        if (source := self._rows[name] if task is None else task.options) is None:
-            return schedule
-        return updated(schedule, {option: getattr(source, option) for option in DEFAULTS})
+        schedule = updated(schedule, {option: getattr(options, option) for option in DEFAULTS})
+        return with_task_key(schedule, options, schedule.job.key if options.computes_key else options.key)
 
     def for_run(self, schedule: StoredSchedule) -> StoredSchedule:
-        """Like `apply`, but also compute the fairness key, if the task is declared here."""
+        """Like `apply`, but also compute the fairness key and the unique key, if the task is declared here."""
         schedule = self.apply(schedule)
-        job = schedule.job
-        if (task := self._tasks.get(job.task)) is None or "fair" not in inherited(schedule):
+        if (task := self._tasks.get(schedule.job.task)) is None:
             return schedule
-        try:
-            key = copy_context().run(_fair_key, task, job)
-        except Exception as error:  # noqa: BLE001  # the task's own code must not stop the other schedules
-            label = f"schedule {schedule.state.name} of {job.task}"
-            log.warning("%s keeps its last fairness key, because computing it failed: %s", label, kind_and_message(error))
-            return schedule
-        return updated(schedule, {"fair": key})
+        names = inherited(schedule)
+        if "fair" in names:
+            fair = None if task.fair is None else _computed(schedule, task, task.fair).fair
+            schedule = updated(schedule, {"fair": fair})
+        if "key" in names and task.unique_key is not None:
+            schedule = with_task_key(schedule, task.options, _computed(schedule, task, task.unique_key).key)
+        return schedule
+
+    def _options(self, name: str) -> Options | None:
+        if (task := self._tasks.get(name)) is not None:
+            return task.options
+        if name not in self._stored:
+            row = self._store.declared(name)
+            self._stored[name] = None if row is None else stored_options(row)
+        return self._stored[name]
 
 
-def _fair_key(task: Task[..., Any, Any], job: NewJob) -> str | None:
-    if task.fair is None:
-        return None
-    if job.context is not None:
-        task.client.restore_context(job.context)
-    return task.fair.add_to(replace(job, fair=None), *task.signature.decode(job.args)).fair
+def _computed(schedule: StoredSchedule, task: Task[..., Any, Any], function: FairKey | UniqueKey) -> NewJob:
+    """Return a job with the key that the function computes for the schedule, or with the last key if that fails."""
+    job = schedule.job
+
+    def compute() -> NewJob:
+        if job.context is not None:
+            task.client.restore_context(job.context)
+        return function.add_to(replace(job, key=None, fair=None), *task.signature.decode(job.args))
+
+    try:
+        return copy_context().run(compute)
+    except Exception as error:  # noqa: BLE001  # the task's own code must not stop the other schedules
+        label = f"schedule {schedule.state.name} of {job.task}"
+        log.warning("%s keeps its last %s, because computing it failed: %s", label, function.label, kind_and_message(error))
+        return job
 
 
 class ClockScan:

@@ -92,6 +92,21 @@ class Recipes:
     def test_unique_key(self):
         assert self.report.using(key="k").enqueue("first").id == self.report.using(key="k").enqueue("second").id
 
+    def test_keys_in_atomic_requests(self):
+        unique, lasting = self.report.using(key="k"), self.report.using(key="ever", key_until="forever")
+        with transaction.atomic():
+            first, once = unique.enqueue("first"), lasting.enqueue("once")
+            assert unique.enqueue("again").id == unique.post("note", id="1", args=["again"]).id == first.id
+        with transaction.atomic():
+            assert unique.enqueue("again").id == first.id
+            assert unique.post("note", id="1", args=["again"]) is None
+            app.get(first.id).cancel()
+            second = unique.enqueue("second")
+        drain()
+        with transaction.atomic():
+            assert lasting.enqueue("twice").id == once.id
+        assert app.get(second.id).result() == "SECOND"
+
     def test_debounce(self):
         for customer in ("first", "last"):
             self.report.using(key="k", replace=True, **self.in_a_minute).enqueue(customer)
