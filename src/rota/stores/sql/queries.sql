@@ -67,7 +67,7 @@ update rota_history set cancelled_by = :cause where id in :ids
 update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
     losses = case when losses < claim - excused then losses else claim - excused - 1 end + 1 - :excuse,
-    spared = nullif(coalesce(spared, 0) + :number, 0), listening = nullif(listening, false),
+    spared = nullif(coalesce(spared, 0) + :number, 0),
     expires_at = case when started = claim then null else expires_at end
 where id in :ids
 

@@ -11,6 +11,9 @@ alter table rota_history add column superseded_by text;
 -- Set on a debounced job that did not succeed, once a later call has made its arguments stale.
 alter table rota_history add column outdated boolean;
 
+-- The claim during which writes to a running job are postponed. See `shields.sql`.
+alter table rota_jobs add column shielded_claim integer;
+
 create index rota_jobs_debounce on rota_jobs (debounce_key, task) where debounce_key is not null;
 
 create function rota_track_debounced() returns trigger language plpgsql

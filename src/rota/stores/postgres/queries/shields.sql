@@ -1,10 +1,10 @@
 -- Postgres's queries that keep a running job's row unchanged for a transaction at `repeatable read` or above.
 --
--- A shielded job does not listen: its progress is not stored, and its new followers and signals stay pending, as if it were
--- locked. Unlike a lock, the shield delays neither a cancellation nor a rescue. Other jobs have true or null in `listening`.
+-- A shielded job's progress is not stored, and its new followers and signals stay pending, as if it were
+-- locked. Unlike a lock, the shield delays neither a cancellation nor a rescue. It ends with its claim.
 
 -- fragment: is_shielded
-(listening is false and worker is not null)
+(shielded_claim is not distinct from claim and worker is not null)
 
 -- fragment: link_is_unshielded
 (select {is_shielded} from rota_jobs where id = case stage when 'new' then parent when 'ended' then job end) is not true
@@ -16,7 +16,7 @@ with owned as materialized (
     select id from rota_jobs where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
 ), changed as (
     update rota_jobs
-    set listening = case when :shielded then false end,
+    set shielded_claim = case when :shielded then claim end,
         waits = case when :has_steps then coalesce(waits, 0) else waits end,
         expires_at = case when :has_steps then null else expires_at end
     where id = any(array(

@@ -308,7 +308,7 @@ select parent from rota_links where job in :ids and name = '' and n > 0 and stag
 -- Make these jobs, which have no worker, wait if they do not already. One that listens keeps its deadline.
 update rota_jobs
 set state = 'scheduled', not_before = due, due = :never, held_limit = null, held_key = null
-where id in :ids and waits > 0 and due <> :never and not coalesce(listening, false)
+where id in :ids and waits > 0 and due <> :never and listening is null
 
 -- name: delete_predecessors
 -- Delete the links of these jobs to their predecessors in a sequence.
