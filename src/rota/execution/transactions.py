@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
 from rota._utils.threads import call_blocking
@@ -29,7 +30,9 @@ class JobRecord:
             await attempt.step_run.streams.flush_if_shielded(blocking=blocking)
         if not joins:
             # No fence stops this commit, and no cancellation may come between it and the jobs that follow it.
-            await call_blocking(attempt.claim_end, in_place=blocking or not attempt.may_be_overtaken)
+            is_protected = await call_blocking(attempt.claim_end, in_place=blocking or not attempt.may_be_overtaken)
+            if not is_protected and not blocking:
+                await _raise_pending_cancellation()
             if (veto := attempt.forbids_commit()) is not None:
                 raise veto
 
@@ -59,3 +62,11 @@ class JobRecord:
             return dict.fromkeys(items, SUCCEEDED)
         values = [self._value] * len(items) if call is None or self._value is None else self._value
         return {item: success_with(item.task, item.job, value) for item, value in zip(items, values, strict=True)}
+
+
+async def _raise_pending_cancellation() -> None:
+    """Raise an interrupted coroutine's cancellation, unless it has handled that. It would otherwise arrive during the commit."""
+    await asyncio.sleep(0)
+    task = asyncio.current_task()
+    if task is not None and not task.cancelling():  # the interrupting thread has yet to deliver it
+        raise asyncio.CancelledError

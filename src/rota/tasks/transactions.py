@@ -234,7 +234,10 @@ class OpenTransaction:
             )
         else:
             level = logging.INFO
-            guarantee = "is in the store's database, so its writes happen exactly once"
+            guarantee = (
+                "is in the store's database, so its writes happen exactly once on the connection that it yields. That does "
+                "not cover any other connection"
+            )
         if not self._in_test and guarantee not in self._declared.announced:
             self._declared.announced.add(guarantee)
             log.log(level, "%s %s", self.name, guarantee)

@@ -145,6 +145,7 @@ def test_a_second_bind_commits_before_the_record(sqlite_shop: Shop, caplog) -> N
         @app.transaction
         def db():
             with Session(shop, binds={Order: billing}) as session, session.begin():
+                session.get(Order, 0)  # the second connection begins before Rota sees the session
                 yield session
 
         app.task(name="bill")(lambda number: db.get().add(Order(number=number))).enqueue_many([(n,) for n in range(8)])
@@ -236,3 +237,23 @@ def test_a_restricted_transaction_names_the_way_out(work: Work, statements: str,
 
     job = work.run(report)
     assert advice in job.reason if advice else str(job.status) == "succeeded"
+
+
+def test_a_pending_cancellation_does_not_land_after_a_commit_elsewhere(sqlite_shop: Shop, monkeypatch) -> None:
+    monkeypatch.setattr(abort, "_GRACE", PATIENCE)
+    app, committed = sqlite_shop.app, []
+
+    @app.transaction
+    async def db():
+        yield object()
+        committed.append(True)
+        await asyncio.sleep(0.01)
+
+    @app.task
+    async def pay() -> None:
+        await db.aget()
+        interrupt()
+
+    job = pay.enqueue()
+    app.run_one()
+    assert (job.refresh().status, committed) == ("cancelled", [])

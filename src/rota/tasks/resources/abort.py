@@ -28,14 +28,12 @@ class Abort:
         self._lock = threading.Lock()
         self._undo = ExitStack()
         self._is_done = False
+        self._withdrawn = threading.Event()
 
     def request(self) -> None:
         """Abort the transaction soon. Any thread may call this, and it does not block."""
-        timer = threading.Timer(_GRACE, self.run)
-        timer.name = "rota-abort"
-        timer.daemon = True
         try:
-            timer.start()
+            threading.Thread(target=self._run_after_grace, name="rota-abort", daemon=True).start()
         except RuntimeError:  # the process has no thread left
             self._log_blocked()
 
@@ -59,8 +57,13 @@ class Abort:
         """Leave the connection alone from now on. Return an error if the transaction was aborted."""
         with self._lock:
             self._watch = None
+            self._withdrawn.set()
             self._undo.close()
         return self._error() if self._is_done else None
+
+    def _run_after_grace(self) -> None:
+        if not self._withdrawn.wait(_GRACE):
+            self.run()
 
     def _refuse(self, *_: object) -> NoReturn:
         raise self._error()
