@@ -6,7 +6,7 @@ import logging
 import time
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
 
 from msgspec.structs import replace
 
@@ -20,6 +20,7 @@ from rota.rules.limits.admission import HORIZON, RETRY_HORIZON
 from rota.rules.limits.pacing import ClockOffset, tolerance
 from rota.rules.limits.partitions import Partition
 from rota.stores.fallback import extended, implements
+from rota.tasks.app_protocol import App
 from rota.tasks.limits.registry import LimitRegistry, WithMargins
 from rota.tasks.task import Task
 
@@ -106,7 +107,8 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
 
     The refund comes first, so that a job under a slow rate starts now unless a later job has a start time.
     """
-    job, missed, app = attempt.job, attempt.reservation, attempt.task.client.app
+    job, missed = attempt.job, attempt.reservation
+    app = cast(App, attempt.task.client.app)
     limits = app._limit_registry
     assert missed is not None
     assert limits is not None
