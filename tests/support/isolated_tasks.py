@@ -5,7 +5,7 @@ import os
 import threading
 import time
 
-from rota import Retry, Rota, current_job
+from rota import Retry, Rota, Snooze, current_job
 from support.app_helpers import nothing
 
 app = Rota("memory://")
@@ -56,3 +56,8 @@ def unawaited() -> object:
 @limited.task(isolated=True, rate="1000/s", max_attempts=1)
 def busy() -> None:
     raise Retry(30, "busy", limit=True)
+
+
+@limited.task(isolated=True, rate="1000/s", max_attempts=1)
+def throttled() -> None:
+    raise Snooze(3600, limit=True)

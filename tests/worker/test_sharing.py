@@ -197,7 +197,7 @@ def test_scheduled_runs_and_followers_have_their_keys() -> None:
         ({"size": 2, "burst": 5}, "limits concurrency: omit burst and cost"),
         ({"size": "1/s", "burst": 0}, "burst=0: pass a whole number from 1"),
         ({"size": "1/s", "burst": True}, "burst=True: pass a whole number from 1"),
-        ({"size": "1/s", "cost": 5}, "cost=5 is not callable"),
+        ({"size": "1/s", "cost": 0.5}, "cost=0.5: pass a whole number"),
     ],
 )
 def test_invalid_quota_is_refused(options: dict[str, object], message: str) -> None:

@@ -392,7 +392,8 @@ def _guarded(option: Any) -> Any:
         return [_guarded(each) for each in option]
     if not isinstance(option, Limit):
         return option
-    return replace(option, key=option.key and _refusing(option.key), cost=option.cost and _refusing(option.cost))
+    cost = _refusing(option.cost) if callable(option.cost) else option.cost
+    return replace(option, key=option.key and _refusing(option.key), cost=cost)
 
 
 def _refusing(function: Callable[..., Any]) -> Callable[..., Any]:

@@ -48,7 +48,7 @@ class Executor:
         self.rota_task = app.task(queue=task.queue_name, priority=int(task.priority), keep_result=True, **options)(function)
         self.rota_task._recorder = self._parameters
         self.rota_task.signature = JsonSignature(
-            function, self._parameters, must_bind=any(limit.key or limit.cost for limit in self.rota_task.limits)
+            function, self._parameters, must_bind=any(limit.key or limit.cost is not None for limit in self.rota_task.limits)
         )
         self.rota_task.policy = _UnlessWorkIsDone(self.rota_task.policy)
 

@@ -22,7 +22,8 @@ from rota.model import (
 from rota.model.control import Abandon, Halt, JobControl, Retry, Snooze, Suspend, find_job_control
 from rota.model.jobs import EXPIRED
 from rota.rules.batches import item_failure, split
-from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide
+from rota.rules.limits import cooldown_limits
+from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide, unmatched_limit
 from rota.rules.retry.conflicts import conflict_delay
 
 log = logging.getLogger("rota")
@@ -120,11 +121,19 @@ def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
     try:
         if attempt.step_run is not None:
             attempt.step_run.close()
+        if isinstance(end, Raised) and isinstance(end.error, Snooze):
+            _warn_of_unmatched_limit(attempt, end.error._limit)
         outcome = decide(end, attempt.job, attempt.task.policy, jitter, attempt.task.limits)
         return outcome if attempt.step_run is None else attempt.step_run.with_step_failure(outcome)
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
         return Failed(failure_of(error))
+
+
+def _warn_of_unmatched_limit(attempt: Attempt, requested: bool | str) -> None:
+    job, limits = attempt.job, attempt.task.limits
+    if requested and not cooldown_limits(requested, limits):
+        log.warning("job %s is snoozed without a cooldown, because %s", job.id, unmatched_limit(requested, job.task, limits))
 
 
 def _after_saved_error(attempt: Attempt, steps: Steps, error: BaseException) -> Raised | None:
@@ -140,7 +149,8 @@ def _after_saved_error(attempt: Attempt, steps: Steps, error: BaseException) -> 
         if (in_handler := steps.errors.why_stuck(error)) is None:
             log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
             return None
-        advice, cause = in_handler, Retry(control.wait / SECOND, str(control))  # every replay gets here, so it uses attempts
+        # Every replay gets here, so it uses attempts.
+        advice, cause = in_handler, Retry(control.wait / SECOND, str(control), limit=control._limit)
     failure = failure_of(error if final else control or error)
     return Raised(cause or error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
 

@@ -41,7 +41,7 @@ class Retry(JobControl):
     The attempt counts. If it was the last one, the job fails with `reason`.
 
     `limit=True` also starts a cooldown: until the delay is over, no worker starts a job under this job's rate limits, or under
-    any of its limits if it has no rate limit. Use it when an external service reports that you exceeded its limit. Pass a
+    any of its limits if it has no rate limit. `Snooze` does the same without using an attempt. Pass a
     limit's name to select only that limit. If a limit has a key, only jobs with this job's partition key wait.
 
     >>> raise Retry(after=30, reason="the partner is busy")
@@ -58,9 +58,7 @@ class Retry(JobControl):
     ) -> None:
         super().__init__(reason)
         self.wait: Micros | None = None if after is None else to_delay(after, "after")
-        if not isinstance(limit, bool | str):
-            raise ConfigError(f"limit={limit!r}: pass True, or the name of one of the task's limits")
-        self.limit = limit
+        self.limit = _checked_limit(limit)
 
 
 class Abandon(JobControl):
@@ -82,14 +80,26 @@ class Snooze(JobControl):
 
     The minimum delay is 0.1 seconds, so that a job that only snoozes cannot keep a worker busy.
 
+    `limit` also starts a cooldown for the delay, as it does for `Retry`. Use it when an external service reports that you
+    exceeded its limit. The health check reports jobs that stay throttled.
+
     >>> raise Snooze(60)
     Traceback (most recent call last):
     rota.model.control.Snooze: snoozed for 60 s
     """
 
-    def __init__(self, delay: float | timedelta | str) -> None:
+    _limit: bool | str = False  # private, because a subclass may have a `limit` of its own
+
+    def __init__(self, delay: float | timedelta | str, *, limit: bool | str = False) -> None:
+        self._limit = _checked_limit(limit)
         self.wait: Micros = max(to_delay(delay, "delay"), SECOND // 10)
         super().__init__(f"snoozed for {format_seconds(self.wait / SECOND)}")
+
+
+def _checked_limit(limit: object) -> bool | str:
+    if not isinstance(limit, bool | str):
+        raise ConfigError(f"limit={limit!r}: pass True, or the name of one of the task's limits")
+    return limit
 
 
 class Suspend(BaseException):

@@ -26,6 +26,10 @@ class Cause(StrEnum):
     """It runs at most once, and may have done any part of its work."""
     SUPERSEDED = "superseded"
     """Celery's `retry` has continued it as another job."""
+    CONFLICT = "conflict"
+    """Its transaction ended in a serialization failure or a deadlock. This used no attempt."""
+    THROTTLED = "throttled"
+    """It raised `Snooze` with `limit`. This used no attempt."""
 
 
 @like_dataclass
@@ -99,6 +103,12 @@ class Snoozed(Struct, frozen=True):
     """The error of a step that waits for its next attempt. A store keeps it like that of `Again`."""
     has_failed: bool = False
     """Whether that attempt was made in this run."""
+    closing: Cooldown | None = None
+    """Set if the job was throttled, even if it selected none of its task's limits."""
+
+    @property
+    def cause(self) -> Cause | None:
+        return None if self.closing is None else Cause.THROTTLED
 
 
 class Released(Struct, frozen=True):
@@ -107,11 +117,12 @@ class Released(Struct, frozen=True):
     reason: str
     wait: Micros = 0
     looks: int = 0
-    """How many times in a row, including this one, it was released for an unknown task or version, or for a conflict."""
+    """How many times in a row, including this one, it was released for an unknown task or version."""
     keeps_position: bool = False
     """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False
     """Whether the task function was never called, although its start may have been recorded. See `ExtendedStore`."""
+    cause: Cause | None = None
 
 
 class Cancelled(Struct, frozen=True):

@@ -55,6 +55,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
             return Released(reason, keeps_position=not started)
         case Raised(_, failure, True):
             return Failed(failure)
+        case Raised(Snooze() as snooze, _) if snooze._limit:
+            return Snoozed(snooze.wait, closing=Cooldown(cooldown_limits(snooze._limit, limits), snooze.wait))
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):
@@ -115,12 +117,17 @@ def requested_wait(retry: Retry, attempt: int, policy: RetryPolicy, draw: float)
     return (DEFAULT.wait(attempt, retry, draw) or 0) if wait is None else wait
 
 
+def unmatched_limit(requested: bool | str, task: str, limits: Sequence[Declared]) -> str:
+    """Return the message for a `limit=` that selects none of the task's limits."""
+    available = ", ".join(repr(limit.name) for limit in limits) or "none"
+    return f"limit={requested!r} matches no limit: the limits of {task} are {available}"
+
+
 def _with_cooldown(retry: Retry, wait: Micros, failure: Failure, job: Claimed, limits: Sequence[Declared]) -> Outcome:
     """Return a retry, or the final failure, with a cooldown for the selected limits. The message reports a missing limit."""
     names = cooldown_limits(retry.limit, limits)
     if not names:
-        available = ", ".join(repr(limit.name) for limit in limits) or "none"
-        message = f"{failure.message} (limit={retry.limit!r} matches no limit: the limits of {job.task} are {available})"
+        message = f"{failure.message} ({unmatched_limit(retry.limit, job.task, limits)})"
         failure = Failure(failure.type, message, failure.trace)
     cooldown = Cooldown(names, wait) if names else None
     return Failed(failure, cooldown) if job.attempt >= job.max_attempts else Again(failure, wait, cooldown)

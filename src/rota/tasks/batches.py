@@ -23,7 +23,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
 from rota.model.batches import Batching, Group, group_id, with_group
 from rota.rules.batches import MAX_SIZE
-from rota.rules.limits import Limit
+from rota.rules.limits import Limit, takes_arguments
 from rota.rules.limits.partitions import batch_key, partitions_of
 from rota.rules.options import Options
 from rota.tasks.declaration.decorators import as_called, entry_point, is_coroutine_function
@@ -196,7 +196,8 @@ def _limits_by_name(given: Any, parameter: str) -> Any:
         return given
     if given.cost is not None and given.burst is None:
         raise ConfigError(f"Limit({given.size!r}, cost=…) needs a burst for a batch: pass the most that one call may cost")
-    return dataclasses.replace(given, key=_by_name("key", given.key, parameter), cost=_by_name("cost", given.cost, parameter))
+    cost = _by_name("cost", given.cost, parameter) if takes_arguments(given.cost) else given.cost
+    return dataclasses.replace(given, key=_by_name("key", given.key, parameter), cost=cost)
 
 
 def _item_function(batching: Batching) -> FunctionType:

@@ -15,7 +15,7 @@ from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt, begin_waiting
 from rota.execution.batches.call import BatchCall
-from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Succeeded
+from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Snoozed, Succeeded
 from rota.rules.batches import LEFT_OUT
 from rota.worker.claim_numbers import REPEATED, ClaimNumbers
 from rota.worker.starts import StartRecorder
@@ -336,7 +336,7 @@ class Slots:
                 kept = attempt in self._blocking
                 self._blocking.discard(attempt)
                 return kept
-        if (attempt.permits or attempt.reservation) and isinstance(outcome, (Again, Failed)) and outcome.closing is not None:
+        if (attempt.permits or attempt.reservation) and isinstance(outcome, (Again, Failed, Snoozed)) and outcome.closing:
             self.release_waiting(
                 {partition for partition in _partitions(attempt) if partition[0] in outcome.closing.limits}
             )  # before its slot is passed on

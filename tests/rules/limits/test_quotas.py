@@ -99,8 +99,8 @@ def test_a_shared_rate_has_costs_if_any_of_its_tasks_does(order: int) -> None:
         (2, {"burst": 2}, "limits concurrency"),
         (2, {"cost": lambda size: size}, "limits concurrency"),
         *(("1/s", {"burst": burst}, "pass a whole number") for burst in (0, -1, 1.5, True, 2**31)),
-        ("1/s", {"cost": 3}, "is not callable"),
-        ("1/s", {"cost": lambda: 3}, "the same cost"),
+        ("1/s", {"cost": -3}, "pass a whole number"),
+        ("1/s", {"cost": lambda *sizes: 3}, "the same cost"),
     ],
 )
 def test_an_invalid_burst_or_cost_is_refused(size: int | str, options: dict[str, Any], message: str) -> None:

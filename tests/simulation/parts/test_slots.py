@@ -5,7 +5,7 @@ import pytest
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, MISSED, Attempt
 from rota.execution.limits.rates import Reservation
-from rota.model import SUCCEEDED, Failed, Failure, Released
+from rota.model import SUCCEEDED, Cooldown, Failed, Failure, Released, Snoozed
 from simulation.world import LEASE
 
 GONE = Released("gone")
@@ -125,6 +125,13 @@ def test_an_outcome_wakes_the_dispatcher(parts, end):
     worker = parts()
     getattr(worker.slots, end)(worker.hold()[0], GONE)
     assert worker.slots.wakeup.is_set()
+
+
+def test_a_snooze_with_a_cooldown_releases_the_waiting_jobs_of_its_limit(parts):
+    worker = parts()
+    attempts = [Attempt(each.job, worker.task, worker.id, (("api", ""),)) for each in worker.claim(2)]
+    worker.slots.add(attempts)
+    assert (worker.slots.end(attempts[0], Snoozed(1, closing=Cooldown(("api",), 1))), worker.slots.next()) == (True, None)
 
 
 def test_a_failure_without_a_cooldown_releases_no_other_job_of_its_limit(parts):

@@ -66,6 +66,9 @@ def test_an_isolated_task_function_may_report_a_limit_too() -> None:
         jobs = isolated.busy.enqueue_many([()] * 2)
         assert [event.kind for event in app.drain()] == [EventKind.FAILED]
         assert states(*jobs) == ["failed", "held"]
+        jobs = isolated.throttled.enqueue_many([()] * 2)
+        assert [event.kind for event in app.drain()] == [EventKind.SNOOZED]
+        assert "requested a cooldown" in str(jobs[1].explain())
 
 
 def test_a_shorter_report_does_not_shorten_a_longer_one(clocked: Rota, clock: Clock) -> None:

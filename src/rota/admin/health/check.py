@@ -31,6 +31,7 @@ from rota.admin.health.problems.schedules import (
 from rota.admin.health.problems.stalls import stalled_worker, stalled_workers
 from rota.admin.health.problems.store import store_warning, transfer_locked, unconfirmed_jobs
 from rota.admin.health.problems.tasks import awaited_versions, unknown_tasks
+from rota.admin.health.problems.throttling import throttled_tasks
 from rota.admin.health.problems.workers import (
     crashed_workers,
     expired_leases,
@@ -161,6 +162,7 @@ def check_jobs(
     streaks = read_streaks(store)
     found = find_outages(store, failing, cancelled, streaks, current)
     found += crashing_jobs(store, [*retrying, *failing.failed], tasks or {}, current)
+    found += throttled_tasks(store, streaks, counts, current)
     hangs, hung = find_hangs(store, counts, tasks or {}, current)
     retried = _rows(store, retrying[-MAX_EXAMINED:])
     found += hangs + find_stopped_schedules(store, hung, retried, counts, streaks, current)

@@ -45,7 +45,9 @@ class Collector:
         """`None` if the job runs alone: it was enqueued by name, or it will fail before the function is called."""
         self._size = call_size(task.batching.size, first.job)
         self._failures = failures_of(first.job)
-        self._bursts = {each.name: each.size.burst for each in task.limits if each.cost and isinstance(each.size, Rate)}
+        self._bursts = {
+            each.name: each.size.burst for each in task.limits if each.cost is not None and isinstance(each.size, Rate)
+        }
         """By limit, the most that the call may cost."""
         self._reads_items = task.reads_items or bool(self._bursts)
         self._costs: list[Mapping[str, int]] = []

@@ -99,6 +99,8 @@ class _Second:
         """The queue, task and undated record of each permanent failure, and whether the store keeps its job."""
         self.runs: set[tuple[str, str, str]] = set()
         """The queue, task and schedule of the scheduled runs that succeeded."""
+        self.throttled: set[tuple[str, str, str]] = set()
+        """The queue, task and id of the jobs that were throttled."""
 
     def note(self, job: Claimed, end: Completion) -> None:
         """Keep what a streak needs beyond the counts."""
@@ -107,6 +109,8 @@ class _Second:
             self.failures.append((job.queue, job.task, FailureRecord(job.id, 0, end.outcome.failure.type, schedule), end.keep))
         elif schedule is not None and isinstance(end.outcome, Succeeded):
             self.runs.add((job.queue, job.task, schedule))
+        elif isinstance(end.outcome, Snoozed) and end.outcome.closing is not None:
+            self.throttled.add((job.queue, job.task, job.id))
 
     def streaks(self, at: Micros) -> Iterator[Streak]:
         """Yield the parts of streaks, given the second's start. As in the history, a success is dated to its end."""
@@ -120,6 +124,8 @@ class _Second:
             yield Streak(task, queue, at, at, failures=(replace(failure, at=at),))
         for queue, task, schedule in self.runs:
             yield Streak(task, queue, at, at, schedules={schedule: end})
+        for queue, task, id in self.throttled:
+            yield Streak(task, queue, at, at, throttled={id: at})
 
 
 class HistoryRecorder:

@@ -14,11 +14,13 @@ from rota.model import WorkerRow
 from rota.rules.history.rollup import HOUR, MINUTE, RETENTION
 
 MAX_FAILURES = 100
-"""The most failures, times of expiries and schedules' successes that a streak keeps: the latest."""
+"""The most failures, times of expiries, throttled jobs and schedules' successes that a streak keeps: the latest."""
 _MAX_FAILED_RUNS = 20
 """How many failures of scheduled runs it keeps besides, so that a busy task's other failures do not displace them."""
 _KEPT_BEFORE_SUCCESS = HOUR + 2 * MINUTE
 """The longest period whose share of failures is judged: an hour, from the start of a minute."""
+_THROTTLED_KEPT = 25 * HOUR
+"""How long before the last success a throttled job is remembered: more than the longest cooldown."""
 
 
 class FailureRecord(Struct, frozen=True, gc=False):
@@ -47,6 +49,10 @@ class Streak(Struct, frozen=True, omit_defaults=True):
     """How many jobs have expired since the last success, by time."""
     schedules: dict[str, Micros] = {}
     """The last success of each of its schedules."""
+    throttled: dict[str, Micros] = {}
+    """When jobs were last throttled, by id. They may have finished since."""
+    throttled_since: Micros = 0
+    """The earliest known time after the last success at which a job was throttled, or zero."""
 
     @property
     def failed_runs(self) -> list[FailureRecord]:
@@ -69,6 +75,9 @@ def merge(parts: Sequence[Streak]) -> Streak:
     failures = sorted(by_id.values(), key=_order, reverse=True)
     recent = [each for each in failures if each.at > success - _KEPT_BEFORE_SUCCESS][:MAX_FAILURES]
     runs = [each for each in failures if each.schedule is not None and each.at > schedules.get(each.schedule, 0)]
+    throttles = sorted((at, id) for part in parts for id, at in part.throttled.items() if at > success - _THROTTLED_KEPT)
+    throttled = {id: at for at, id in throttles}
+    throttle_times = [at for at, _ in throttles] + [part.throttled_since for part in parts]
     return Streak(
         latest.task,
         latest.queue,
@@ -78,6 +87,8 @@ def merge(parts: Sequence[Streak]) -> Streak:
         tuple(sorted({*recent, *runs[:_MAX_FAILED_RUNS]}, key=_order, reverse=True)),
         dict(list(expiries.items())[-MAX_FAILURES:]),
         dict(sorted(schedules.items(), key=lambda each: each[1])[-MAX_FAILURES:]),
+        dict(sorted(throttled.items(), key=lambda each: (each[1], each[0]))[-MAX_FAILURES:]),
+        min((at for at in throttle_times if at > success), default=0),
     )
 
 

@@ -34,7 +34,8 @@ class Limit:
       member with such a value, or a tuple of these.
     - `name`: tasks that use the same name share the limit. By default the limit is named after its task and is not shared.
     - `burst`: for a rate, how many unused units can be saved up and then used at once. By default starts are evenly spaced.
-    - `cost`: for a rate, a function like `key` that returns how many units a job uses, such as tokens. By default it uses one.
+    - `cost`: for a rate, how many units a job uses, such as calls or tokens: a number, or a function like `key`. The default
+      is one.
 
     Raises `ConfigError` for an invalid option.
 
@@ -50,7 +51,7 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
     key: Key | None = None
     name: str | None = None
     burst: int | None = None
-    cost: Callable[..., int] | None = None
+    cost: int | Callable[..., int] | None = None
 
     def __post_init__(self) -> None:
         read = read_rate if isinstance(self.size, str) else read_concurrency
@@ -63,8 +64,18 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
             raise ConfigError(f"Limit({self.size}) limits concurrency: omit burst and cost, or pass a rate such as '10/m'")
         if self.burst is not None and not (is_units(self.burst) and self.burst):
             raise ConfigError(f"burst={brief(self.burst)}: pass a whole number from 1 to {MAX_INT32}")
-        if self.cost is not None:
+        if takes_arguments(self.cost):
             _parameters(self.cost, "cost")
+        elif inspect.iscoroutinefunction(self.cost) or not (self.cost is None or callable(self.cost) or is_units(self.cost)):
+            raise ConfigError(f"cost={brief(self.cost)}: pass a whole number from 0 to {MAX_INT32}, or a synchronous function")
+
+
+def takes_arguments(cost: object) -> TypeGuard[Callable[..., int]]:
+    """Return whether a cost depends on the job, unlike a number or a function without parameters."""
+    try:
+        return callable(cost) and bool(read_signature(cost).parameters)
+    except (TypeError, ValueError):  # a built-in function
+        return True
 
 
 def is_units(value: object) -> TypeGuard[int]:
@@ -87,7 +98,7 @@ class Declared(Struct, frozen=True):
     key: Key | None = None
     key_arguments: frozenset[str] | None = None
     """The names of the arguments passed to the key function, or `None` for all."""
-    cost: Key | None = None
+    cost: int | Key | None = None
     cost_arguments: frozenset[str] | None = None
 
 
@@ -118,7 +129,9 @@ def limits_of(
         cost = limit.cost if limit else None
         if limit and isinstance(size, Rate):
             size = replace(size, burst=limit.burst or 1, has_costs=cost is not None)
-        cost_arguments = key_arguments(f"limit {name!r}: its cost", cost, task, signature, "cost") if cost else None
+        cost_arguments: frozenset[str] | None = None if cost is None else frozenset()
+        if takes_arguments(cost):
+            cost_arguments = key_arguments(f"limit {name!r}: its cost", cost, task, signature, "cost")
         declared[name] = Declared(task, name, size, key, arguments, cost, cost_arguments)
     return tuple(declared.values())
 
@@ -160,7 +173,7 @@ def overridden(declared: Size, override: Size | None) -> Size:
 
 
 def cooldown_limits(requested: bool | str, limits: Sequence[Declared]) -> tuple[str, ...]:
-    """Return the names of the task's limits that `Retry(limit=…)` selects, which may be none.
+    """Return the names of the task's limits that the `limit` of `Retry` or `Snooze` selects, which may be none.
 
     `True` selects all rate limits, which is the kind that external services impose, or all limits if there is no rate limit.
 
@@ -222,7 +235,7 @@ def _parameters(key: Key, option: str = "key") -> list[Parameter]:
     if not callable(key):
         raise ConfigError(
             f"{option}={brief(key)} is not callable: pass a function of the job's arguments, "
-            f"for example {option}=lambda {'text: len(text)' if option == 'cost' else 'tenant_id: tenant_id'}"
+            f"for example {option}=lambda tenant_id: tenant_id"
         )
     if inspect.iscoroutinefunction(key):
         raise ConfigError(f"{option}={brief(key)} is a coroutine function: pass a synchronous function")

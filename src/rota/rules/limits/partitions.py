@@ -59,10 +59,12 @@ def partitions_of(limits: Iterable[Declared], arguments: Mapping[str, object]) -
 
 
 def costs_of(limits: Iterable[Declared], arguments: Mapping[str, object]) -> dict[str, int]:
-    """Return the units that a job uses under each limit that has a cost function, by name. Raises `BadKey`."""
+    """Return the units that a job uses under each limit that has a cost, by name. Raises `BadKey`."""
     costs = {}
     for limit in limits:
-        if limit.cost is not None:
+        if isinstance(limit.cost, int):
+            costs[limit.name] = int(limit.cost)
+        elif limit.cost is not None:
             label = f"the cost of limit {limit.name!r}"
             if not is_units(cost := _call(limit.cost, limit.cost_arguments, arguments, label, "cost")):
                 raise BadKey(f"{label} returned {brief(cost)}: return a whole number from 0 to {MAX_INT32}")

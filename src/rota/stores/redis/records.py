@@ -274,12 +274,14 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
         case Again(failure, wait, _, cause):
             return (*head, "again", end.took, True, wait, int(cause is not None), 0, *_failure_fields(failure, cause))
-        case Snoozed(wait, parked, _, listens, continuation, step_failure):
+        case Snoozed(wait, parked, _, listens, continuation, step_failure, cause=cause):
             error = [None] * 5 if step_failure is None else _failure_fields(step_failure, None)[:5]
-            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *error, None, listens, continuation)
-        case Released(reason, wait, looks, keeps_position, withdraws_start):
+            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *error, None, listens, continuation, cause)
+        case Released(reason, wait, looks, keeps_position, withdraws_start, cause):
             text = storable(reason)
             release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
+            if cause is not None:
+                return (*head, "released", end.took, True, *release, None, None, cause)
             return (*head, "released", end.took, True, *release)
         case never:
             assert_never(never)

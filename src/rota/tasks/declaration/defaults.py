@@ -13,7 +13,7 @@ from typing import Any
 from rota._utils.celery_hints import celery_hint
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.rules.limits import Limit, key_arguments, limits_of
+from rota.rules.limits import Limit, key_arguments, limits_of, takes_arguments
 from rota.rules.options import CALL_DEFAULTS, check_timeout
 from rota.rules.retry import DEFAULT
 from rota.rules.retry.policies import Never, policy_of
@@ -123,7 +123,7 @@ def _is_never_raised(soft: Any, timeout: Any) -> bool:
 def _reads_arguments(option: object) -> bool:
     if isinstance(option, list | tuple):
         return any(_reads_arguments(each) for each in option)
-    return bool(option.key or option.cost) if isinstance(option, Limit) else callable(option)
+    return bool(option.key or takes_arguments(option.cost)) if isinstance(option, Limit) else callable(option)
 
 
 def _unknown(name: object) -> ConfigError:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.signatures import read_signature
-from rota.model import Again, Charge, Claimed, Cooldown, Failed, Handover, Outcome
+from rota.model import Again, Charge, Claimed, Cooldown, Failed, Handover, Outcome, Snoozed
 from rota.rules.batches import estimated_cost
 from rota.rules.limits import ConcurrencyOption, Declared, RateOption, check_consistent, effective_sizes, limits_of
 from rota.rules.limits.admission import poll_interval
@@ -201,7 +201,11 @@ class LimitRegistry:
         one job tries again.
         """
         match outcome:
-            case Again(closing=Cooldown(limits, wait)) | Failed(closing=Cooldown(limits, wait)):
+            case (
+                Again(closing=Cooldown(limits, wait))
+                | Failed(closing=Cooldown(limits, wait))
+                | Snoozed(closing=Cooldown(limits, wait))
+            ):
                 partitions = self.instances(job.id, job.task, job.args)
                 self.key_errors.pop(job.id, None)
                 return tuple((partition.limit, partition.key) for partition in partitions if partition.limit in limits), min(

@@ -6,7 +6,21 @@ from collections.abc import Callable, Mapping
 
 import pytest
 
-from rota.model import Again, Cause, Claimed, Failed, Failure, Outcome, Released, Start, StartResult, State, Transition
+from rota.model import (
+    Again,
+    Cause,
+    Claimed,
+    Cooldown,
+    Failed,
+    Failure,
+    Outcome,
+    Released,
+    Snoozed,
+    Start,
+    StartResult,
+    State,
+    Transition,
+)
 from rota.rules.retry.crashes import has_blame
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, having, join, row, running, state
@@ -119,6 +133,14 @@ class Starts:
             [job] = claim(store, worker)
             seen.append((job.attempt, job.spared))
         assert seen == [(1, 1), (2, 1), (2, 2), (1, 0)]
+
+    def test_a_throttled_job_uses_no_attempt_and_is_not_spared(self, store: Store) -> None:
+        job = running(store, worker := join(store))
+        for _ in range(4):
+            finish(store, worker, job, Snoozed(0, closing=Cooldown((), 0)))
+            [job] = claim(store, worker)
+        assert (job.attempt, job.spared or 0) == (1, 0)
+        assert {each.cause for each in store.attempts(job.id)} in ({Cause.THROTTLED}, {None})
 
     def test_attempts_keep_their_causes_whatever_their_messages(self, store: Store) -> None:
         store = having(store, "record_starts")

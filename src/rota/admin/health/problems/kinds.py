@@ -90,6 +90,8 @@ class ProblemKind(StrEnum):
     """Many of a task's jobs expire before they start."""
     CRASHING = "crashing", Subject.JOBS
     """A job kills its workers: several were lost with it, and the last had no other job."""
+    THROTTLED = "throttled", Subject.JOBS
+    """A task's jobs keep raising `Snooze` with `limit`, so they neither succeed nor fail."""
     BACKLOG = "backlog", Subject.JOBS
     """A queue's backlog is growing."""
     SEQUENCE = "sequence", Subject.JOBS

@@ -295,7 +295,7 @@ with owned as materialized (
         woken = null,
         reason = (:ends -> (id::text)) ->> {end.reason},
         excused = excused + ((:ends -> (id::text)) ->> {end.excused})::integer,
-        spared = case when (:ends -> (id::text)) ->> {end.cause} is null then spared else coalesce(spared, 0) + 1 end,
+        spared = case when (:ends -> (id::text)) ->> {end.cause} = 'call_failed' then coalesce(spared, 0) + 1 else spared end,
         looks = ((:ends -> (id::text)) ->> {end.looks})::integer,
         expires_at = case when (:ends -> (id::text)) ->> {end.outcome} = 'released'
            and (:ends -> (id::text)) ->> {end.took} = '0' then expires_at end,

@@ -118,7 +118,7 @@ local function finish(id, job, ended)
     finish_job(id, job, 'cancelled', 'cancelled while running', took)
   else
     job[EXCUSED] = job[EXCUSED] + ended[END_EXCUSE]
-    if ended[END_CAUSE] then job[SPARED] = (job[SPARED] or 0) + 1 end
+    if ended[END_CAUSE] and outcome == 'again' then job[SPARED] = (job[SPARED] or 0) + 1 end
     job[LOOKS] = ended[END_LOOKS] > 0 and ended[END_LOOKS] or nil
     if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
     if not ended[END_KEEPS_START] then job[AT_MOST_ONCE] = nil end

@@ -220,7 +220,7 @@ set state = case when woken and requeued.listens then 'queued'
     not_before = :now + requeued.own_wait,
     reason = requeued.reason, listening = nullif(requeued.listens, false), woken = null,
     excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
-    spared = case when requeued.cause is null then spared else coalesce(spared, 0) + 1 end,
+    spared = case when requeued.cause = 'call_failed' then coalesce(spared, 0) + 1 else spared end,
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
 from (

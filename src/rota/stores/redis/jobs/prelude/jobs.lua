@@ -271,6 +271,17 @@ local function record_cause(id, claim, cause)
   call('HSET', texts_key(id), CAUSES, (before and before:sub(1, -2) .. ',' or '{') .. '"' .. claim .. '":"' .. cause .. '"}')
 end
 
+local function forget_cause(id, claim)
+  local before = call('HGET', texts_key(id), CAUSES)
+  if not before then return end
+  local others = (before:sub(2, -2) .. ','):gsub('"' .. claim .. '":"[^"]*",', '')
+  if others == '' then
+    call('HDEL', texts_key(id), CAUSES)
+  else
+    call('HSET', texts_key(id), CAUSES, '{' .. others:sub(1, -2) .. '}')
+  end
+end
+
 -- Record the outcome of an unsuccessful attempt. A snooze or release before the last 100 records is forgotten.
 local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
   if cause then record_cause(id, job[CLAIM], cause) end
@@ -280,7 +291,8 @@ local function record_attempt(id, job, outcome, took, kind, message, trace, caus
     local ended = cmsgpack.unpack(call('LRANGE', attempts_key(id), -KEPT_ATTEMPTS - 1, -KEPT_ATTEMPTS - 1)[1])[5]
     if ended == 'snoozed' or ended == 'released' then -- users' ACLs may lack the commands that remove from a list
       local records = call('LRANGE', attempts_key(id), 0, -1)
-      table.remove(records, #records - KEPT_ATTEMPTS)
+      local forgotten = table.remove(records, #records - KEPT_ATTEMPTS)
+      forget_cause(id, cmsgpack.unpack(forgotten)[1])
       call('DEL', attempts_key(id))
       call_batched('RPUSH', attempts_key(id), records)
     end
