@@ -254,14 +254,19 @@ SECTIONS = (
     ),
     Section(
         "Rate limits",
-        "The rate at which two workers drain a backlog, over three seconds.\n"
+        "Two workers drain a backlog. *Share* is the part of the rate reached over three seconds' quota, or six seconds.\n"
+        "*Most* is the most starts in any sliding second, taken at the task's first line.\n"
+        "Celery's `rate_limit` applies to each worker, so each gets half, and one prefork child.\n"
+        "Dramatiq's jobs poll a one-second `WindowRateLimiter` every 5 ms. Its workers prefetch a second's quota.\n"
         "A distant store is behind a relay that adds at least 2 ms to each round trip.",
         "rate",
-        rota_only=(
-            *(Figure(f'`rate="{rate}/s"`', f"rate{rate}", "{:.3f}") for rate in (20, 100, 1000)),
-            Figure('`rate="100/s"`, distant store', "rate100_far", "{:.3f}"),
+        compared=tuple(
+            figure
+            for rate in (20, 100, 1000)
+            for figure in (Figure(f"{rate}/s: share", f"rate{rate}", "{:.3f}"), Figure(f"{rate}/s: most", f"rate{rate} most"))
         ),
-        unit="Share of the rate reached",
+        rota_only=(Figure("Share", "rate100_far", "{:.3f}"), Figure("Most", "rate100_far most")),
+        unit="100/s, distant store",
     ),
     Section(
         "Concurrency limits",

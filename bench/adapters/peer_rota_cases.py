@@ -25,6 +25,10 @@ def empty(argument: int | str) -> None:
     tally.body()
 
 
+def timed(number: int) -> None:
+    tally.timed()
+
+
 def empty_batch(numbers: list[int]) -> None:
     for _ in numbers:
         tally.body()
@@ -60,7 +64,7 @@ CASES: dict[str, tuple[Callable[..., Any], dict[str, Any]]] = {
     "limited": (empty, {"concurrency": 50}),
     "delayed": (empty, {}),
     "isolated": (empty, {"isolated": True}),
-    **{f"rate {rate}": (empty, {"rate": f"{rate}/s"}) for rate in (20, 100, 1000)},
+    **{f"rate {rate}": (timed, {"rate": f"{rate}/s"}) for rate in (20, 100, 1000)},
     "full": (sleep_20_ms, {"concurrency": 8}),
     "keyed": (await_50_ms, {"concurrency": Limit(1, key=lambda number: number // JOBS_PER_KEY)}),
     "short": (sleep_5_ms, {}),

@@ -35,6 +35,12 @@ _LATENCIES = (
     else None
 )
 """The file that receives every latency, if jobs arrive at a steady rate."""
+_STARTS = (
+    os.open(Path(os.environ["BENCH_TALLY"], "starts"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+    if "BENCH_QUOTA" in os.environ
+    else None
+)
+"""The file that receives the time of every start under a rate limit."""
 
 
 def body() -> None:
@@ -51,6 +57,13 @@ def stamped(sent: int) -> None:
         os.write(_LATENCIES, (seen - sent).to_bytes(8, sys.byteorder))
     slots[SEEN] = seen
     slots[SENT] = sent
+
+
+def timed() -> None:
+    """Record and count the start of a job under a rate limit."""
+    assert _STARTS is not None
+    os.write(_STARTS, time.monotonic_ns().to_bytes(8, sys.byteorder))
+    body()
 
 
 def nap(seconds: float) -> None:

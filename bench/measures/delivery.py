@@ -1,4 +1,4 @@
-"""How much of a rate limit or a concurrency limit a backlog uses, with the store nearby and 2 ms away."""
+"""How much of a concurrency limit a backlog uses, with the store nearby and 2 ms away."""
 
 from __future__ import annotations
 
@@ -31,12 +31,6 @@ class Limited:
         return is_rota(contender) and not (self.far and contender.store == "sqlite")
 
 
-RATES = (
-    Limited("rate20", "rate 20", 20, 100),
-    Limited("rate100", "rate 100", 100, 500),
-    Limited("rate1000", "rate 1000", 1_000, 5_000),
-    Limited("rate100_far", "rate 100", 100, 500, far=True),
-)
 CONCURRENCIES = (
     Limited("full", "full", 8 / 0.02, 2_000),
     Limited("full_far", "full", 8 / 0.02, 2_000, far=True),
@@ -53,8 +47,4 @@ def act(limited: Limited, session: Session, contender: Contender) -> None:
         session.note(contender, limited.figure, reached / limited.ideal)
 
 
-MEASURES = tuple(
-    Measure(name, partial(act, limited), limited.applies_to, rounds=1)
-    for name, group in (("rate", RATES), ("concurrency", CONCURRENCIES))
-    for limited in group
-)
+MEASURES = tuple(Measure("concurrency", partial(act, limited), limited.applies_to, rounds=1) for limited in CONCURRENCIES)
