@@ -23,7 +23,7 @@ from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
 from rota.execution.attempt_error import NO_ERROR, AttemptError
 from rota.execution.batches.call import BatchCall
-from rota.execution.conflicts import ConflictGuard, Shield
+from rota.execution.conflicts import ConflictGuard, EarlierConflicts, Shield
 from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spendable
 from rota.execution.limits.start_times import wait_after_resource
 from rota.execution.logs.batch_calls import CallLog
@@ -678,7 +678,7 @@ class Attempt:
     def resources(self) -> ResourceScope:
         with _attempts_lock:
             if self.resource_scope is None:
-                self._guard = ConflictGuard(Shield(self))
+                self._guard = ConflictGuard(Shield(self), EarlierConflicts(self))
                 work = Work(self, guess_for, self._before_transaction, guard=self._guard)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
                 if self.interrupted:
@@ -689,6 +689,11 @@ class Attempt:
     def shield(self) -> Shield:
         self.resources()
         return self._guard.shield
+
+    @property
+    def earlier_conflicts(self) -> EarlierConflicts:
+        self.resources()
+        return self._guard.earlier
 
     def is_conflict(self, error: BaseException) -> bool:
         """Return whether this error is a conflict after which the whole task may run again."""

@@ -15,6 +15,7 @@ from weakref import WeakKeyDictionary
 from rota._utils.threads import call_blocking
 from rota.errors import StoreError
 from rota.model.control import find_job_control
+from rota.rules.retry.conflicts import MAX_REPEATS, conflicts_in_a_row
 from rota.stores.base.dialect import postgres_state
 from rota.stores.fallback import extended, implements
 from rota.tasks.resources.work import Declared, Owner
@@ -85,11 +86,34 @@ class Shield:
             attempt.report_progress(attempt.progress)  # the worker of an isolated task has taken it for stored
 
 
+class EarlierConflicts:
+    """Counts the conflicts that directly precede an attempt, from the stored causes."""
+
+    def __init__(self, attempt: ShieldedAttempt) -> None:
+        self._attempt = attempt
+        jobs = [each.job for each in (attempt, *attempt.others)]
+        self._job = max(jobs, key=lambda job: job.claim - job.attempt)
+        self.count = self._job.claim - self._job.attempt
+        """Until it `is_exact`, an upper bound: the runs that used no attempt. A batch takes the item with the most of those."""
+        self.is_exact = self.count == 0
+
+    def read(self) -> None:
+        """Ask the store. It blocks."""
+        store, test = self._attempt.transaction_store()
+        if store is None or (test is not None and not test.has_worker):  # that test's connection may be tied to a thread
+            return
+        with suppress(StoreError):
+            attempts, _ = extended(store).last_attempts(self._job.id, MAX_REPEATS)
+            self.count = conflicts_in_a_row(attempts, has_causes=self._job.spared is not None)
+            self.is_exact = True
+
+
 class ConflictGuard:
     """Follows the transactions of one piece of work. Implements `rota.tasks.resources.work.Guard`."""
 
-    def __init__(self, shield: Shield) -> None:
+    def __init__(self, shield: Shield, earlier: EarlierConflicts) -> None:
         self.shield = shield
+        self.earlier = earlier
         self._task = shield.attempt.job.task
         self._declared: Declared | None = None
         self._has_committed = False
@@ -130,6 +154,8 @@ class ConflictGuard:
         self.shield.holders.discard(self)
         if self.shield.is_up and not self.shield.attempt.finished:
             await call_blocking(self.shield.update, in_place=blocking)
+        if not (committed or self.earlier.is_exact or self.shield.attempt.interrupted):
+            await call_blocking(self.earlier.read, in_place=blocking)  # the outcome is decided where nothing may block
 
 
 def _states(error: BaseException) -> set[str | None]:

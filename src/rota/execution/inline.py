@@ -34,6 +34,7 @@ from rota.execution.rescuer import Rescuer
 from rota.execution.versions import task_versions
 from rota.model import (
     Again,
+    Cause,
     Claimed,
     ClaimRequest,
     Completion,
@@ -319,7 +320,7 @@ def _run_job(
     except KeyboardInterrupt:
         outcome = INTERRUPTED
     attempt.stop_clock()
-    if isinstance(outcome, Released) and outcome.looks and attempt.may_have_run:
+    if isinstance(outcome, Released) and outcome.cause is Cause.CONFLICT:
         outcome = replace(outcome, wait=0)  # a drain would end before the repeat after a conflict is due
     if attempt.progress is not None:
         config.store.beat(worker, [Report(job.id, job.claim, attempt.progress)], config.clocks.now())

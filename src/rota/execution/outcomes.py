@@ -15,6 +15,7 @@ from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED, MISSED_REASON,
 from rota.execution.steps import Steps
 from rota.model import (
     Cancelled,
+    Cause,
     Failed,
     Outcome,
     Released,
@@ -47,7 +48,7 @@ def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Rel
         return None
     jobs = [each.job for each in (attempt, *attempt.others)]
     max_attempts = min(each.max_attempts for each in jobs)
-    repeats = max(each.looks for each in jobs)
+    repeats = attempt.earlier_conflicts.count
     if (wait := conflict_delay(error, repeats, max_attempts, task.policy, jitter)) is None:
         return None
     attempt.stop_clock()
@@ -55,7 +56,7 @@ def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Rel
         attempt.step_run.close()
     reason = f"its transaction was in conflict with another: {failure_of(error).reason}"
     log.warning("job %s (%s) runs again without using an attempt, because %s", job.id, job.task, reason)
-    return Released(reason, wait, repeats + 1)
+    return Released(reason, wait, cause=Cause.CONFLICT)
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:

@@ -9,10 +9,11 @@ import psycopg
 import pytest
 from psycopg.sql import SQL, Identifier
 
-from rota import current_job
+from rota import Rota, current_job
 from rota.model import Report
 from rota.rules.retry import conflicts
 from rota.rules.retry.policies import Fixed
+from rota.tasks.current_job import attempt_of
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.drivers import driven, on_drivers
 from stores.transactions.test_declared import Work, rows
@@ -221,3 +222,25 @@ def test_progress_shows_during_a_transaction_at_read_committed(postgres_shop: Sh
     job = pay.enqueue()
     with working(app):
         assert job.wait(PATIENCE).status == "succeeded"
+
+
+@pytest.mark.all_stores
+def test_conflicts_are_counted_apart_from_other_releases(store_url: str, monkeypatch) -> None:
+    monkeypatch.setattr(conflicts, "MAX_REPEATS", 2)
+    claims = []
+    with Rota(store_url) as app:
+
+        @app.transaction
+        def db():
+            yield object()
+
+        @app.task(max_attempts=2, retry=0)
+        def pay() -> None:
+            claims.append(attempt_of(current_job()).job)
+            db.get()
+            raise psycopg.errors.DeadlockDetected
+
+        job = pay.enqueue()
+        app.drain()
+        assert [each.cause for each in job.attempts()] == ["conflict", "conflict", None] * 2
+    assert {(each.looks, each.spared) for each in claims} == {(0, 0)}

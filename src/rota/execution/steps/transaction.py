@@ -36,7 +36,7 @@ class StepTransaction:
         self.step: NewStep | None = None
         """The step, once its function has returned with the transaction open."""
         self.is_saved = False
-        self.guard = ConflictGuard(run.attempt.shield)
+        self.guard = ConflictGuard(run.attempt.shield, run.attempt.earlier_conflicts)
         work = Work(run.attempt, guess_for, self._before_transaction, run.fail, run.attempt.forbids_commit, guard=self.guard)
         self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
 

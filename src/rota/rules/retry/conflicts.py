@@ -2,13 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from rota._utils.clock import Micros
+from rota.model import AttemptRow, Cause
 from rota.rules.retry import RetryPolicy
 from rota.rules.retry.policies import Exponential, Never
 
 MAX_REPEATS = 10
-"""A job counts its repeats in `looks`, so this must stay below `MAX_UNKNOWN_RELEASES`."""
 _BACKOFF = Exponential(0.05, cap=2, jitter=1)
+
+
+def conflicts_in_a_row(attempts: Sequence[AttemptRow], *, has_causes: bool) -> int:
+    """Return how many of a job's latest runs have ended in a conflict. In a store without causes, every release counts."""
+    count = 0
+    for each in reversed(attempts):
+        if each.outcome != "released" or (has_causes and each.cause != Cause.CONFLICT):
+            break
+        count += 1
+    return count
 
 
 def conflict_delay(error: BaseException, repeats: int, max_attempts: int, policy: RetryPolicy, draw: float) -> Micros | None:
