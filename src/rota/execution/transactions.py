@@ -65,7 +65,7 @@ class JobRecord:
 
 
 async def _raise_pending_cancellation() -> None:
-    """Raise an interrupted coroutine's cancellation, unless it has handled that. It would otherwise arrive during the commit."""
+    """Raise an interrupted coroutine's cancellation, unless it has handled that. It must not arrive during the commit."""
     await asyncio.sleep(0)
     task = asyncio.current_task()
     if task is not None and not task.cancelling():  # the interrupting thread has yet to deliver it
