@@ -99,6 +99,8 @@ class _Hooks:
             own = attempt if isinstance(attempt, Attempt) else None
             kept = own.context if own is not None and own.wrapped else None
             remote = own.error.remote if own is not None and own.error is not None else None
+            if remote is not None and _is_ignored(remote):
+                return
             error = failure.error or rebuild_error(remote or _unraised(failure))
             (copy_context() if kept is None else kept.copy()).run(self._capture, job, error, is_new=kept is None)
 
@@ -106,7 +108,7 @@ class _Hooks:
         with self._scope(job, is_new=is_new):
             exc_info: Any = type(error), error, task_traceback(error)
             event, hint = event_from_exception(exc_info, mechanism={"type": "rota", "handled": False})
-            if exc_info[2] is None:  # without frames, the timeouts or losses of all tasks would be one issue
+            if exc_info[2] is None:  # without frames, the losses of all tasks would be one issue
                 event["fingerprint"] = ["rota", job.task, type(error).__qualname__]
             sentry_sdk.capture_event(event, hint)
 
@@ -128,6 +130,12 @@ class _Hooks:
 
             sentry_sdk.get_current_scope().add_event_processor(redact)
             yield
+
+
+def _is_ignored(remote: RemoteError) -> bool:
+    """Apply the classes in `ignore_errors` to an isolated task's error. Sentry sees only a stand-in with the same name."""
+    ignored = sentry_sdk.get_client().options["ignore_errors"]
+    return any(isinstance(kind, type) and remote.is_instance_of(kind) for kind in ignored)
 
 
 def _unraised(failure: FailedAttempt) -> RemoteError:

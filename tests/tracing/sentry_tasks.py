@@ -24,7 +24,13 @@ class ToFile(Transport):
 
 
 integrations = [LoggingIntegration(event_level=logging.ERROR), DedupeIntegration()]
-sentry_sdk.init("http://key@127.0.0.1/1", transport=ToFile, default_integrations=False, integrations=integrations)
+sentry_sdk.init(
+    "http://key@127.0.0.1/1",
+    transport=ToFile,
+    default_integrations=False,
+    integrations=integrations,
+    ignore_errors=[LookupError],
+)
 app = Rota(os.environ["SENTRY_STORE"], defaults={"max_attempts": 2, "retry": "0s"})
 if os.environ["SENTRY_INSTRUMENT"]:
     instrument(app)
@@ -39,6 +45,8 @@ def tell(who):
 @app.task(name="thread")
 def thread(who: str, password: str) -> None:
     tell(who)
+    if who == "ignored":
+        raise KeyError(who)
     raise ValueError(f"{password} is wrong")
 
 
@@ -64,3 +72,5 @@ def main():
         print(sentry_sdk.get_traceparent())
         for job in [task.enqueue(task.name, "hunter" + "2!") for task in (thread, isolated, coroutine, overdue)]:
             job.wait(60)
+        if os.environ["SENTRY_INSTRUMENT"]:
+            isolated.enqueue("ignored", "").wait(60)

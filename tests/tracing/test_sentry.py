@@ -29,6 +29,8 @@ def test_a_failed_job_is_one_event_with_what_its_task_has_set(instrumented, tmp_
         assert [each["message"] for each in event["breadcrumbs"]["values"] if "asked" in each["message"]][-1:] == [
             f"asked for {who}"
         ]
+        frames = event["exception"]["values"][-1]["stacktrace"]["frames"]
+        assert frames[0]["module"] == "sentry_tasks"
         if instrumented:
             assert (event["transaction"], event["contexts"]["rota"]["task"]) == (who, who)
             assert event["contexts"]["trace"]["trace_id"] == printed.stdout.partition("-")[0]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections import deque
+from collections.abc import Iterable
 from functools import lru_cache
 from traceback import walk_tb
 from types import FrameType, FunctionType, TracebackType
@@ -19,6 +20,9 @@ from rota.codec.text import clean
 
 _MAX_FRAMES, _MAX_CHAIN = 100, 10
 
+Frames = tuple[tuple[str, str, str, int], ...]
+"""The module, file, function and line of each frame, outermost first."""
+
 
 class RemoteError(Struct, frozen=True):
     """An exception as plain values."""
@@ -26,29 +30,30 @@ class RemoteError(Struct, frozen=True):
     module: str
     name: str
     message: str
-    frames: tuple[tuple[str, str, str, int], ...]
-    """The module, file, function and line of each frame, outermost first."""
+    frames: Frames
     cause: RemoteError | None = None
     explicit_cause: bool = False
     """Whether the cause was set by `raise … from`."""
+    classes: tuple[str, ...] = ()
+    """The full names of its class and all base classes."""
+
+    def is_instance_of(self, kind: type) -> bool:
+        return _full_name(kind) in self.classes
 
 
 def describe_error(error: BaseException, depth: int = 1) -> RemoteError | None:
     """Return the exception as plain values, or `None` if its own code prevents that."""
     try:
-        frames = (
-            (str(frame.f_globals.get("__name__")), frame.f_code.co_filename, frame.f_code.co_name, line or 0)
-            for frame, line in walk_tb(task_traceback(error))
-        )
         explicit = error.__cause__ is not None
         cause = error.__cause__ if explicit or error.__suppress_context__ else error.__context__
         return RemoteError(
             str(type(error).__module__),
             type(error).__qualname__,
             clean(message_of(error), MAX_MESSAGE_LENGTH),
-            tuple(deque(frames, _MAX_FRAMES)),
+            describe_frames(walk_tb(task_traceback(error))),
             None if cause is None or depth == _MAX_CHAIN else describe_error(cause, depth + 1),
             explicit,
+            tuple(map(_full_name, type(error).__mro__)),
         )
     except BaseException:  # noqa: BLE001  # the exception may override standard attributes
         return None
@@ -57,12 +62,32 @@ def describe_error(error: BaseException, depth: int = 1) -> RemoteError | None:
 def rebuild_error(remote: RemoteError) -> BaseException:
     """Return a stand-in for the exception. It is no instance of the original class, and its frames have no variables."""
     error = _stand_in_class(remote.module, remote.name)(remote.message)
-    for module, file, function, line in reversed(remote.frames):
-        # An instruction offset of -1 makes Python use the given line and draw no column markers.
-        error.__traceback__ = TracebackType(error.__traceback__, _frame(module, file, function, line), -1, line)
+    error.__traceback__ = rebuild_traceback(remote.frames)
     if remote.cause is not None:
         setattr(error, "__cause__" if remote.explicit_cause else "__context__", rebuild_error(remote.cause))
     return error
+
+
+def describe_frames(calls: Iterable[tuple[FrameType, int | None]]) -> Frames:
+    """Return the innermost of these frames, each given with its line, as plain values."""
+    return tuple(
+        (str(frame.f_globals.get("__name__")), frame.f_code.co_filename, frame.f_code.co_name, line or 0)
+        for frame, line in deque(calls, _MAX_FRAMES)
+    )
+
+
+def rebuild_traceback(frames: Frames) -> TracebackType | None:
+    traceback = None
+    for module, file, function, line in reversed(frames):
+        # An instruction offset of -1 makes Python use the given line and draw no column markers.
+        traceback = TracebackType(traceback, _frame(module, file, function, line), -1, line)
+    return traceback
+
+
+def _full_name(kind: type) -> str:
+    """The main module has another name in an isolated process."""
+    module = "__main__" if kind.__module__ == "__mp_main__" else kind.__module__
+    return f"{module}.{kind.__qualname__}"
 
 
 @lru_cache(256)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from django.conf import settings
@@ -29,6 +30,7 @@ _WORKER_OPTIONS = (
     "prestart", "wedged_after", "reload", "reload_dirs", "log_level", "log_format", "exclude_queues", "prefetch",
 )  # fmt: skip
 _DEFAULT_POOL_SIZE = 4
+_ABSOLUTE_URL = "f'sqlite:///{BASE_DIR}/jobs.db'"
 
 
 def check_backends(**_: Any) -> list[Any]:
@@ -127,6 +129,7 @@ def _check_store(config: Config) -> Iterator[Any]:
         yield from _errors("rota.E002", lambda: get_alias(config.alias).app)
     elif config.url is not None:
         yield from _errors("rota.E001", lambda: open_store(str(config.url), **config.store).close(), config.where("url"))
+        yield from _check_absolute(config, config.url)
     elif config.store and config.in_database and why_no_store(config.database) is None:
         url = database_url(config.database)
         yield from _errors("rota.E001", lambda: open_store(url, **config.store).close(), config.where("store"))
@@ -135,8 +138,19 @@ def _check_store(config: Config) -> Iterator[Any]:
     elif config.in_database and (reason := why_no_store(config.database)) and not _is_memory(config.database):
         yield checks.Error(
             f"Rota cannot store jobs in the project's database: {reason}.",
-            hint=f"Set {config.where('url')} to a SQLite file, a Postgres database or Redis, such as 'sqlite:///jobs.db'.",
+            hint=f"Set {config.where('url')} to a SQLite file, a Postgres database or Redis, such as {_ABSOLUTE_URL}.",
             id="rota.E003",
+        )
+
+
+def _check_absolute(config: Config, url: str) -> Iterator[Any]:
+    path = url.removeprefix("sqlite:///")
+    if path != url and not Path(path).is_absolute() and not path.startswith(("~", ":memory:")):
+        yield checks.Warning(
+            f"{config.where('url')} is a relative path, so a process that starts in another directory, as under cron, "
+            "creates a second, empty store.",
+            hint=f"Use an absolute path, such as {_ABSOLUTE_URL}.",
+            id="rota.W004",
         )
 
 

@@ -28,7 +28,7 @@ from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spen
 from rota.execution.limits.start_times import wait_after_resource
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
-from rota.execution.stacks import stack_of
+from rota.execution.stacks import Stack, stack_of
 from rota.execution.steps import Steps
 from rota.execution.steps.legacy_resources import guess_for
 from rota.execution.success import OwnCompletion, success_within
@@ -191,7 +191,7 @@ class Attempt:
         self.log: AttemptLog | None = None
         """What the task function has logged and printed, if its task keeps that."""
         self.units: Units | None = None
-        self.stack: tuple[float, str] | None = None
+        self.stack: tuple[float, Stack] | None = None
         """The stack that its isolated process last sent, or that it had at its timeout, with the time from `monotonic`."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
@@ -531,17 +531,18 @@ class Attempt:
     def current_stack(self) -> str | None:
         """Return where the task function is, or `None` if that is unknown."""
         if self.flow is not None:
-            return stack_of(self.job.id, self.flow)
+            stack = stack_of(self.job.id, self.flow)
+            return None if stack is None else stack.text
         if self.stack is None:
             return None
-        at, text = self.stack
+        at, (text, _) = self.stack
         age = (monotonic() if self.ended is None else self.ended / 1e9) - at
         return text if age < _STALE_STACK else f"{text}\n  (as of {age:.0f} s earlier: its process has not replied since)"
 
     def keep_stack(self) -> None:
         """Note where the task function is, for the traceback of its timeout."""
-        if self.flow is not None and self.stack is None and (text := stack_of(self.job.id, self.flow)) is not None:
-            self.stack = monotonic(), text
+        if self.flow is not None and self.stack is None and (stack := stack_of(self.job.id, self.flow)) is not None:
+            self.stack = monotonic(), stack
 
     def on_interrupt(self, cancel: Callable[[], object] | None) -> None:
         """Set or remove the function that `interrupt` calls."""

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.codec import failure_of
+from rota.codec.remote_errors import rebuild_traceback
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.steps import Steps
@@ -94,7 +95,8 @@ def timed_out(attempt: Attempt) -> Raised:
     error = Suspend(0, reason) if is_saved else TimeoutError(reason)
     failure = failure_of(error)
     if attempt.stack is not None:
-        stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1]
+        stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1].text
+        error.__traceback__ = rebuild_traceback(attempt.stack[1].frames)
         failure = replace(failure, trace=f"Traceback (most recent call last):\n{stack}\n{failure.trace}")
     return Raised(error, failure)
 

@@ -9,13 +9,21 @@ from collections.abc import Iterator
 from contextlib import ContextDecorator
 from contextvars import Context
 from types import FrameType
-from typing import Any
+from typing import Any, NamedTuple
 
 from rota._utils.fork import in_child
 from rota.codec.failures import format_stack
+from rota.codec.remote_errors import Frames, describe_frames
 from rota.tasks.current_job import entered
 
 _MAX_DEPTH = 10_000
+
+
+class Stack(NamedTuple):
+    """Where a task function is: as text for people, and as frames for error trackers."""
+
+    text: str
+    frames: Frames
 
 
 class _GcPause(ContextDecorator):
@@ -58,25 +66,30 @@ gc_paused = _GcPause()
 
 
 @gc_paused
-def stack_of(job: str, flow: object) -> str | None:
+def stack_of(job: str, flow: object) -> Stack | None:
     """Return the stack of the thread or asyncio task that runs a job, outermost call first, or `None` if it has ended."""
     threads = {ident: outermost_first(frame) for ident, frame in sys._current_frames().items()}
     if isinstance(flow, threading.Thread):
         frames = threads.get(flow.ident or 0, [])
         # The thread may belong to the application, as in `drain`.
         entry = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
-        return format_stack(frames[entry[-1] :]) if entry else None
+        return _described(frames[entry[-1] :]) if entry else None
     if not (frames := list(_awaiting(flow))):
         return None
     for calls in threads.values():
         if frames[-1] in calls:  # the coroutine is not suspended, and may be blocking its loop
-            return format_stack(frames + calls[calls.index(frames[-1]) + 1 :])
-    parts = [format_stack(frames)]
+            return _described(frames + calls[calls.index(frames[-1]) + 1 :])
+    stack = _described(frames)
+    parts = [stack.text]
     for calls in threads.values():
         for at, frame in enumerate(calls):
             if job_in_executor(frame) == job and calls[at + 1 :]:
                 parts.append(f"In a thread that it started:\n{format_stack(calls[at + 1 :])}")
-    return "\n".join(parts)
+    return Stack("\n".join(parts), stack.frames)
+
+
+def _described(frames: list[FrameType]) -> Stack:
+    return Stack(format_stack(frames), describe_frames((frame, frame.f_lineno) for frame in frames))
 
 
 def job_in_executor(frame: FrameType) -> str | None:

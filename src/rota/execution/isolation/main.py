@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rota._utils import sentry_scope
 from rota._utils.alarm import raise_from_handler
-from rota._utils.clock import Micros
+from rota._utils.clock import Micros, monotonic
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.lazy_modules import load_lazy_modules
@@ -24,6 +24,7 @@ from rota._utils.loops import caller_loop
 from rota._utils.os_signals import TERMINATE, install_handler
 from rota.codec import failure_of
 from rota.codec.remote_errors import describe_error
+from rota.errors import RotaError
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
 from rota.execution.batches.call import BatchCall
 from rota.execution.coroutines import perform_on_loop
@@ -34,6 +35,7 @@ from rota.execution.limits.rates import Reservation, Units
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
+from rota.execution.stacks import stack_of
 from rota.model import Claimed, Link, Succeeded
 from rota.rules.logs import LogMode
 from rota.rules.settings import StrictSteps
@@ -287,8 +289,8 @@ def _send_stacks(send: SendMessage) -> None:
     pause = threading.Event()  # a task may patch `time.sleep`
     with suppress(OSError):  # the worker is gone
         while not pause.wait(_STACK_INTERVAL):
-            if (attempt := _running) is not None and (text := attempt.current_stack()) is not None:
-                send("stack", attempt.job.id, text)
+            if (attempt := _running) is not None and (stack := stack_of(attempt.job.id, attempt.flow)) is not None:
+                send("stack", attempt.job.id, stack)
             attempt = None
 
 
@@ -330,6 +332,11 @@ def _perform(
         send("raised", job.id, describe_error(error))
         send("load_failed", job.id, failure_of(error))
         return
+    reservation, _ = pacing
+    if reservation is not None and monotonic() > reservation.start_by:
+        # A late job asks the store for another start time. Opening the store must not use up the job's timeout.
+        with suppress(RotaError):
+            _ = task.client.app.store
     send("started", job.id, None)
     pid = os.getpid()
     if (job_log := None if log_mode == "off" else _ForwardingLog(log_mode, job.id, send)) is not None:
