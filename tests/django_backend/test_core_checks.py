@@ -156,3 +156,8 @@ def test_a_missing_app_is_a_system_check_warning(tmp_path: Path) -> None:
     assert "?: (rota.W003) TASKS['default'] uses Rota, but 'rota.django' is not in INSTALLED_APPS" in output
     assert "`manage.py rota`" in output
     assert "`manage.py migrate`" in output
+
+
+def test_a_relative_sqlite_path_gets_a_warning(tmp_path: Path) -> None:
+    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), {"url": "sqlite:///jobs.db"})
+    assert "(rota.W004) TASKS['default']['OPTIONS']['url'] is a relative path" in project.manage("check")
