@@ -10,6 +10,7 @@ from typing import Any
 
 import psycopg
 import pytest
+from psycopg.sql import SQL, Identifier
 
 from rota.errors import StoreUnavailable
 from rota.model import Edit, State
@@ -121,6 +122,28 @@ def test_a_job_that_started_after_the_snapshot_is_not_joined(postgres_shop: Shop
         assert claimed(shop) == [started.id]
         job = rebuild(shop, connection=connection).enqueue(2)
     assert claimed(shop) == [job.id]
+
+
+@pytest.mark.parametrize("sender", ["python", "sql"])
+def test_a_debounced_call_waits_for_a_run_that_its_snapshot_hides(postgres_shop: Shop, sender: str) -> None:
+    shop, store = postgres_shop, postgres_shop.app.store
+    reindex = shop.app.task(lambda: None, name="reindex", key="index", replace=True)
+    shop.app.declare()
+    worker = join(store)
+    with psycopg.connect(shop.url) as connection:
+        connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
+        connection.execute("select 1")
+        reindex.enqueue()
+        [running] = store.claim(claim_request(worker))
+        if sender == "python":
+            reindex.using(connection=connection).enqueue()
+        else:
+            connection.execute(SQL("select {}.rota_enqueue('reindex')").format(Identifier(SCHEMA)))
+    store.promote(10)
+    assert claimed(shop) == []
+    assert finish(store, worker, running, OUTCOMES["succeeded"])
+    store.promote(10)
+    assert len(claimed(shop)) == 1
 
 
 @pytest.mark.parametrize("isolation", ["READ_COMMITTED", "REPEATABLE_READ"])

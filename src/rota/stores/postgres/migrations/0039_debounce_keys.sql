@@ -76,6 +76,7 @@ create or replace function rota_enqueue(
     payload text;
     holder record;
     predecessor uuid;
+    may_miss_predecessor boolean := false;
     begin
     select * into declared from ROTA_TASKS where name = ROTA_ENQUEUE.task;
     queue := coalesce(queue, declared.queue, 'default');
@@ -197,6 +198,7 @@ create or replace function rota_enqueue(
                 where debounce_key = ROTA_ENQUEUE.key and task = ROTA_ENQUEUE.task and key is null
                 order by created_at desc, id desc
                 limit 1;
+                may_miss_predecessor := current_setting('transaction_isolation') in ('repeatable read', 'serializable');
             end if;
             exit;
         end if;
@@ -210,9 +212,14 @@ create or replace function rota_enqueue(
         end if;
     end loop;
     -- The same as `follow_predecessor_steps` in a caller's transaction.
-    if predecessor is not null and may_debounce then
-        insert into ROTA_LINKS (job, name, n, parent, is_strict, output, stage)
-        values (job.id, '', 0, predecessor, false, false, 'new');
+    if may_debounce and (predecessor is not null or may_miss_predecessor) then
+        if predecessor is not null then
+            insert into ROTA_LINKS (job, name, n, parent, is_strict, output, stage)
+            values (job.id, '', 0, predecessor, false, false, 'new');
+        else
+            insert into ROTA_LINKS (job, name, n, parent, is_strict, output, stage, outcome)
+            values (job.id, '', 0, '00000000-0000-0000-0000-000000000000', false, false, 'ended', 'succeeded');
+        end if;
         update ROTA_JOBS set waits = 1, state = 'scheduled', not_before = due, due = never where id = job.id;
     elsif predecessor is not null then
         raise warning using message = 'job ' || job.id || ' may run before the older job ' || predecessor || lacks_grants;

@@ -135,3 +135,11 @@ from jsonb_array_elements(:entries) as link
 -- name: brief_locks
 -- Let the transaction fail rather than wait long for another.
 select set_config('lock_timeout', '20ms', true)
+
+-- name: link_unseen_predecessor
+-- Above `read committed`, a debounced job may have a predecessor that the snapshot hides. Give it an ended link to the nil id,
+-- so that `promote` looks in `predecessors` before it releases the job. Returns a row if it did.
+insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome)
+select :job_id, '', 0, '00000000-0000-0000-0000-000000000000', false, false, 'ended', 'succeeded'
+where current_setting('transaction_isolation') in ('repeatable read', 'serializable')
+returning 1

@@ -316,12 +316,14 @@ delete from rota_links where job in :ids and name = '' and n = 0
 
 -- name: predecessors
 -- The nearest earlier unfinished or halted job in the sequence of each of these jobs, if there is one. A halted job is the first.
+-- For a debounced job, it is the unfinished job of its key that has started.
 select id, coalesce(
     (select e.id from rota_jobs as e where e.sequence = j.sequence and e.ticket < j.ticket order by e.ticket desc limit 1),
-    (select id from rota_history where {is_halted} and sequence = j.sequence and ticket < j.ticket order by ticket desc limit 1)
+    (select id from rota_history where {is_halted} and sequence = j.sequence and ticket < j.ticket order by ticket desc limit 1),
+    (select id from rota_jobs where debounce_key = j.key and task = j.task and key is null and j.sequence is null limit 1)
 )
 from rota_jobs as j
-where id in :ids and sequence is not null
+where id in :ids and coalesce(sequence, debounce_key) is not null
 
 -- name: blocking_halted
 -- The oldest halted jobs whose sequence has unfinished ones.

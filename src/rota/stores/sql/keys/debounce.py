@@ -52,14 +52,15 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
     The caller's transaction only stores the link, because its locks would stall the workers. `promote` does the rest.
     """
     found = yield "debounced_predecessor", {"task": job.task, "key": job.key, "job_id": job.id}
-    if not found:
+    if found:
+        [[predecessor, is_running]] = found
+        if not (is_running or callers):
+            locked = yield "await_unlocked", {"ids": [predecessor]}
+            if locked and (yield from supersede_steps([predecessor], now)):
+                return
+        yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
+    elif not callers or not (yield "link_unseen_predecessor", {"job_id": job.id}):
         return
-    [[predecessor, is_running]] = found
-    if not (is_running or callers):
-        locked = yield "await_unlocked", {"ids": [predecessor]}
-        if locked and (yield from supersede_steps([predecessor], now)):
-            return
-    yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
     yield "count_waits", {"ids": [job.id]}
     yield "begin_waiting", {"ids": [job.id]}
 

@@ -112,3 +112,7 @@ select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(va
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
        json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[10]'), json_extract(value, '$[11]')
 from json_each(:entries)
+
+-- name: link_unseen_predecessor
+-- No-op: a transaction that writes sees every job.
+select 1 where false
