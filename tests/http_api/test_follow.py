@@ -120,6 +120,17 @@ def test_a_wait_returns_at_the_end_of_the_job_or_of_its_time(memory):
     asyncio.run(main())
 
 
+def test_a_wait_follows_a_superseded_job_to_its_successor(memory):
+    invert = memory.task(lambda number: 1 / number, name="invert", key="only", replace=True, retry=3600, keep_result=True)
+    first = invert.enqueue(0)
+    memory.drain()
+    invert.enqueue(2)
+    memory.drain()
+    with TestClient(api_of(memory)) as client:
+        assert client.get(f"/v1/jobs/{first.id}").json()["status"] == "cancelled"
+        assert client.get(f"/v1/jobs/{first.id}?wait=1").json()["result"] == 0.5
+
+
 def test_requests_past_the_limit_are_refused_until_one_disconnects(memory):
     url, api = f"/v1/jobs/{memory.send('idle').id}", api_of(memory, max_streams=1)
 

@@ -19,6 +19,8 @@ from rota.http.context import Context, respond
 from rota.http.events import END, Cursor, event
 from rota.http.poller import Query, version
 from rota.http.problems import HttpError
+from rota.http.scopes import permits
+from rota.model import JobRow
 from rota.rules.options import check_name
 
 MAX_WAIT = 60
@@ -37,12 +39,24 @@ async def get(context: Context) -> Response:
     async def wait() -> None:
         nonlocal row
         while not row.state.final and (update := await context.poller.next(Query(row.id, version(row)), end - monotonic())):
-            row = update.row
+            row = await _last_successor(context, update.row)
 
+    if "wait" in context.request.query_params:
+        row = await _last_successor(context, row)
     if float(text) and not row.state.final:
         with context.poller.slot(_link(context)):
             await _while_connected(context.request.receive, wait())
     return respond(context.shown(row))
+
+
+async def _last_successor(context: Context, row: JobRow) -> JobRow:
+    """Follow a superseded job to its last successor, as far as the caller may read. A signed link reads only one job."""
+    while row.superseded_by is not None and context.link is None:
+        successor = await context.app.aget(row.superseded_by)
+        if not permits(context.grant, "read", successor.row):
+            break
+        row = successor.row
+    return row
 
 
 async def events(context: Context) -> Response:
