@@ -85,7 +85,7 @@ def session(request: pytest.FixtureRequest, planner: PostgresServer) -> Iterator
 
 def plan(session: Session, query: str) -> str:
     which = session.queries[query]
-    values = which.values({"durable": True, **HOT_ON_POSTGRES[query]})
+    values = which.values({"durable": True, "shielded": False, **HOT_ON_POSTGRES[query]})
     result = session.driver().pgconn.exec_params(b"explain " + which.text, values, param_formats=which.formats)
     assert not result.error_message, result.error_message
     return "\n".join((result.get_value(row, 0) or b"").decode() for row in range(result.ntuples))
@@ -111,7 +111,7 @@ def test_no_hot_query_reads_the_whole_live_table(session: Session) -> None:
 
 
 def test_a_query_that_leaves_jit_on_is_far_too_cheap_for_it(session: Session) -> None:
-    for query in sorted(SIMPLE_QUERIES):
+    for query in sorted(SIMPLE_QUERIES - {"isolation_level"}):  # `show` has no plan
         steps = kept_plan(session, query)
         assert float(re.search(r"\.\.([\d.]+) ", steps)[1]) < 1_000, f"{query}:\n{steps}"  # jit_above_cost is 100,000
 
