@@ -11,6 +11,7 @@ from rota.errors import ConfigError
 from rota.model import JobRow
 from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
+from rota.rules.tenants import prefix_of, scoped_name
 from rota.stores.base import Store
 from rota.stores.base.keys import KeyStore
 from rota.stores.fallback import extended
@@ -20,7 +21,9 @@ _AFTER_REQUESTS = (NO_TASK, "~")
 """Sorts after the keys of requests, which are not unique keys, and before all others."""
 
 
-def held(store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros) -> list[LastingKey]:
+def held(
+    store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros, tenant: str | None = None
+) -> list[LastingKey]:
     """Return up to `limit` keys that have not expired: all, those of a task, or one."""
     if type(limit) is not int or limit < 1:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1")
@@ -32,8 +35,9 @@ def held(store: KeyStore, task: str | None, key: str | None, limit: int, now: Mi
     elif key is None:
         found = takewhile(lambda each: each.task == task, chain.from_iterable(pages(store, (check_name("task", task), ""))))
     else:
+        key = scoped_name(tenant, "key", key)
         found = iter(store.find_keys([(check_name("task", task), check_name("key", key))]))
-    return list(islice((each for each in found if each.holds_at(now)), limit))
+    return list(islice((each for each in found if each.holds_at(now) and each.key.startswith(prefix_of(tenant))), limit))
 
 
 def release(store: KeyStore, task: str, key: str, now: Micros) -> LastingKey | None:

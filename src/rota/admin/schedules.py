@@ -21,6 +21,7 @@ from rota.rules.schedules.cron_syntax import misleading_step
 from rota.rules.schedules.intervals import interval_in_words, parse_every
 from rota.rules.schedules.options import inherited
 from rota.rules.schedules.runs import Timing, differs, last_runs, new_schedule, overdue, run_times
+from rota.rules.tenants import prefix_of, scoped_name
 from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -97,6 +98,8 @@ class Selection(Struct, frozen=True):
     search: str | None = None
     after: ScheduleKey | None = None
     limit: int | None = None
+    prefix: str = ""
+    """Selects the names that begin with it, and lists them without it."""
 
     def __post_init__(self) -> None:
         if self.name is not None:
@@ -111,11 +114,19 @@ class Selection(Struct, frozen=True):
             check_name("task", self.after[0])
             check_name("name", self.after[1])
 
+    def of_tenant(self, tenant: str | None) -> Selection:
+        """Return the same selection among a tenant's schedules."""
+        name = self.name and scoped_name(tenant, "name", self.name)
+        after = self.after and (self.after[0], scoped_name(tenant, "name", self.after[1]))
+        return replace(self, name=name, after=after, prefix=prefix_of(tenant))
+
     def matches(self, key: ScheduleKey) -> bool:
         task, name = key
+        if not name.startswith(self.prefix):
+            return False
         if self.task not in (None, task) or self.name not in (None, name) or (self.after is not None and key <= self.after):
             return False
-        return not self.search or self.search.casefold() in f"{task}\0{name}".casefold()
+        return not self.search or self.search.casefold() in f"{task}\0{name.removeprefix(self.prefix)}".casefold()
 
 
 def schedules(
@@ -142,7 +153,7 @@ def schedules(
             state = row or new_schedule(key[0], entry.cron, "", present)
             status = "new" if row is None and not state.ended else _status(state, entry.cron, present)
             listed.append(_listed(state, status, entry.job, entry.cron.catch_up))
-    return listed
+    return [replace(each, name=each.name.removeprefix(wanted.prefix)) for each in listed]
 
 
 def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
@@ -230,12 +241,14 @@ def extra_run(
     name: str | None,
     now: Micros | None,
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
+    tenant: str | None = None,
 ) -> NewJob:
     """Return a new job of a declared or stored schedule, due now. Raises `ConfigError` unless exactly one schedule matches."""
-    entries = {} if registry is None else registry.entries
+    entries = {} if registry is None or tenant is not None else registry.entries
+    name = name and scoped_name(tenant, "name", name)
     jobs = {each: entry.job for (of_task, each), entry in entries.items() if of_task == task}
     if store is not None and name not in jobs:
-        keys = list(islice(_keys(store, Selection(task)), _MAX_NAMED)) + (
+        keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED)) + (
             [] if name is None else [(task, check_name("name", name))]
         )
         options = TaskOptions(store, tasks)

@@ -47,6 +47,7 @@ from rota.rules.options import (
 )
 from rota.rules.retry import DEFAULT
 from rota.rules.settings import DAY, MAX_PAYLOAD, Keep, StrictSteps, ages, check_strict_steps, settings, task_retention
+from rota.rules.tenants import scoped_name
 from rota.rules.times import timestamp_of
 from rota.rules.versions import check_version
 from rota.stores.base import Store
@@ -850,6 +851,7 @@ class Rota:
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
         task = optional_task_name(task)
+        key = key and scoped_name(self._client.tenant(), "key", key)
         rows = admin.jobs.find(self._admin_store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
         if search is not None or failing or oldest_first:  # `find` has validated the rest
             wanted = admin.Search(admin.jobs.where(status).states, queue, task, key, query=search, failing=failing)
@@ -1014,7 +1016,7 @@ class Rota:
     ) -> list[admin.LastingKey]:
         """List the unique keys that outlast their jobs and have not expired: all, those of a task, or one."""
         store, now = self._client.key_store()
-        return admin.keys.held(store, optional_task_name(task), key, limit, now)
+        return admin.keys.held(store, optional_task_name(task), key, limit, now, self._client.tenant())
 
     alasting_keys = async_variant(lasting_keys)
 
@@ -1028,7 +1030,7 @@ class Rota:
         """
         check_may_write("releases a key")
         store, now = self._client.key_store()
-        return admin.keys.release(store, task_name(task), key, now)
+        return admin.keys.release(store, task_name(task), scoped_name(self._client.tenant(), "key", key), now)
 
     arelease_key = async_variant(release_key)
 
@@ -1057,7 +1059,9 @@ class Rota:
         and `name` select exactly, and `search` finds a part of either, in any case. For pages, pass a `limit`, and the task and
         name of the last schedule as `after`.
         """
-        wanted = admin.schedules.Selection(optional_task_name(task), name, search, after, limit)
+        wanted = admin.schedules.Selection(optional_task_name(task), name, search, after, limit).of_tenant(
+            self._client.tenant()
+        )
         return admin.schedules.schedules(self._admin_store, self._schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
@@ -1074,7 +1078,9 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `pause_schedule`."""
-        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).aapply()
+        with await self._client.in_tenant():
+            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection)
+        return await edit.aapply()
 
     def resume_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
         """Resume a schedule with its next run from now, and return whether it was paused.
@@ -1087,7 +1093,9 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `resume_schedule`."""
-        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).aapply()
+        with await self._client.in_tenant():
+            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection)
+        return await edit.aapply()
 
     def delete_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
         """Delete a stored schedule, and return whether it existed. No run is enqueued once this returns.
@@ -1100,7 +1108,9 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `delete_schedule`."""
-        return await schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).aapply()
+        with await self._client.in_tenant():
+            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection)
+        return await edit.aapply()
 
     def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
         """Enqueue a periodic job now, with its schedule's arguments and options. The schedule's next run does not change.
@@ -1109,7 +1119,9 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self._admin_store
-        job = admin.schedules.extra_run(store, self._schedule_registry, task_name(task), name, self.now(), self.tasks)
+        job = admin.schedules.extra_run(
+            store, self._schedule_registry, task_name(task), name, self.now(), self.tasks, self._client.tenant()
+        )
         return self._client.enqueue([job])[0]
 
     arun_schedule = async_variant(run_schedule)

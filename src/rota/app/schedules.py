@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Container
+from copy import copy
 from functools import lru_cache, partial
 
 from msgspec.json import decode
@@ -20,6 +21,7 @@ from rota.rules.schedules import changes
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.options import INHERITABLE, all_except
 from rota.rules.schedules.runs import Timing
+from rota.rules.tenants import scoped_name, with_tenant
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules.store import change_steps
 from rota.stores.transactions import (
@@ -66,9 +68,15 @@ class ScheduleEdit:
     def save(
         cls, client: ClientProtocol, timing: Timing, job: NewJob, given: Container[str], connection: object
     ) -> ScheduleEdit:
+        is_unnamed = timing.name is UNNAMED
+        if (tenant := client.tenant()) is not None:
+            timing = copy(timing)
+            timing.name = scoped_name(tenant, "name", timing.name)
+            job = replace(job, context=with_tenant(job.context, tenant))  # its key is scoped at each run
+
         def rule(declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
             saved = changes.save(timing, job, declared, found, now, inherit=all_except(given))
-            if timing.name is UNNAMED and found.stored is not None and decode(found.stored.job.args) != decode(job.args):
+            if is_unnamed and found.stored is not None and decode(found.stored.job.args) != decode(job.args):
                 _warn_of_replacement(job.task)
             return saved
 
@@ -79,7 +87,7 @@ class ScheduleEdit:
         cls, client: ClientProtocol, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
     ) -> ScheduleEdit:
         """Return the edit of `schedule_changes.pause`, `resume`, `delete` or `purge`."""
-        key = task_name(task), check_name("name", name)
+        key = task_name(task), scoped_name(client.tenant(), "name", check_name("name", name))
         return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
 
     @classmethod

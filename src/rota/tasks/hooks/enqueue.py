@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Generator, Iterable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import ContextVar
 from types import TracebackType
 
@@ -16,7 +16,9 @@ from rota.model import Inserted, NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.model.context_facts import METADATA
 from rota.rules.options import Options
+from rota.rules.tenants import scoped_job, tenant_of
 from rota.tasks.hooks.registry import EnqueueCall, Hook, Hooks, When
+from rota.tasks.hooks.surroundings import Caller
 
 log = logging.getLogger("rota")
 
@@ -41,19 +43,26 @@ class HookedEnqueue:
         *,
         many: bool = False,
         schedule: str | None = None,
+        caller: Caller = nullcontext,
     ) -> None:
+        self._caller = caller
         self._hooks = [] if _in_hook.get() else hooks.of(When.ENQUEUE, task)
         self._max_payload = max_payload
         self._call = EnqueueCall(task, options.queue, options.priority, options.key, many, schedule)
         self._entered: list[tuple[Hook, Generator[None, None, None]]] = []
         self._metadata: str | None = None
         self._warned = False
+        self._has_tenants = hooks.tenants is not None
+        self._tenant = None
+        if hooks.tenants is not None and schedule is None:  # a scheduled run has no caller
+            self._tenant = hooks.tenants.current()
 
     def __enter__(self) -> HookedEnqueue:
         token = _in_hook.set(True)
         try:
-            for hook in self._hooks:
-                self._enter(hook)
+            with self._caller():
+                for hook in self._hooks:
+                    self._enter(hook)
         except BaseException as error:
             self.__exit__(type(error), error, error.__traceback__)
             raise
@@ -64,14 +73,21 @@ class HookedEnqueue:
     def __exit__(self, _: object, error: BaseException | None, trace: TracebackType | None) -> None:
         token = _in_hook.set(True)
         try:
-            for hook, steps in reversed(self._entered):
-                self._leave(hook, steps, error)
-                if error is not None:
-                    error.__traceback__ = trace  # keep the hooks' frames out of the traceback
+            with self._caller():
+                for hook, steps in reversed(self._entered):
+                    self._leave(hook, steps, error)
+                    if error is not None:
+                        error.__traceback__ = trace  # keep the hooks' frames out of the traceback
         finally:
             _in_hook.reset(token)
 
     def stamp(self, job: NewJob) -> NewJob:
+        """Return the job with the hooks' metadata and its tenant. The tenant is added even beyond `max_payload`."""
+        if self._has_tenants and (tenant := self._tenant or tenant_of(job)):
+            return scoped_job(tenant, self._with_metadata(job))
+        return self._with_metadata(job)
+
+    def _with_metadata(self, job: NewJob) -> NewJob:
         """Return the job with the hooks' metadata, or unchanged if that would exceed `max_payload`."""
         if self._metadata is None:
             return job
@@ -94,7 +110,7 @@ class HookedEnqueue:
 
     def stamp_all(self, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
         """Stamp each job as it is read."""
-        return jobs if self._metadata is None else map(self.stamp, jobs)
+        return jobs if self._metadata is None and not self._has_tenants else map(self.stamp, jobs)
 
     def stored(self, jobs: Sequence[Inserted]) -> None:
         """Make the result of the call available to the hooks."""

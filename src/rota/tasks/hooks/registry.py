@@ -17,6 +17,8 @@ from rota.errors import ConfigError
 from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.declaration.origin import Origin, current_origin
+from rota.tasks.hooks.surroundings import Surroundings
+from rota.tasks.hooks.tenants import Tenants
 from rota.tasks.resources.resource import as_context_manager
 
 
@@ -105,6 +107,10 @@ class Hook(Struct, frozen=True):
     origin: Origin = field(default_factory=current_origin)
     context: JobContext | None = None
     """What `Rota.wrap_jobs` was given. A task never runs without it."""
+    is_required: bool = False
+    """Whether an error before the `yield` of an integration's `around` hook fails the attempt."""
+    has_work: Callable[[], bool] | None = None
+    """Lets an integration's after hook be skipped before its surroundings are set up."""
 
     @property
     def may_roll_back(self) -> bool:
@@ -135,8 +141,10 @@ class Hooks:
 
     def __init__(self) -> None:
         self._all: list[Hook] = []
+        self.surroundings = Surroundings()
         self.has_enqueue = False
-        """Whether there is an `on_enqueue` hook."""
+        """Whether there is an `on_enqueue` hook, or `tenants`."""
+        self.tenants: Tenants | None = None
         self.has_before = False
         """Whether there is an `around` or `on_start` hook. An attribute, because it is read for every job."""
         self.has_after = False
@@ -163,10 +171,15 @@ class Hooks:
         """Whether there is an `on_failure` hook."""
         return any(hook.when is When.FAILURE for hook in self._all)
 
-    def prepend(self, hook: Hook) -> None:
-        """Make an integration's `around` hook the outermost. Its function may return a sync or an async generator."""
-        self._all.insert(0, hook)
+    def prepend(self, hook: Hook, inside: Hook | None = None) -> None:
+        """Make an integration's `around` hook the outermost, or the next `inside` another. It may return an async generator."""
+        self._all.insert(0 if inside is None else self._all.index(inside) + 1, hook)
         self.has_before = True
+
+    def scope_to(self, tenants: Tenants) -> None:
+        """Give each new job its caller's tenant."""
+        self.tenants = tenants
+        self.has_enqueue = True
 
     def of(self, when: When, task: str) -> list[Hook]:
         """Return the hooks of this kind that apply to the task."""
