@@ -1,0 +1,35 @@
+"""What a framework sets up around hooks that do not run in the thread of their task or their caller."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine
+from contextlib import AbstractContextManager, nullcontext
+from contextvars import Context
+from typing import Any
+
+from rota.tasks.current_job import CurrentJob
+
+RunOnLoop = Callable[[Coroutine[Any, Any, Any], Context], Any]
+"""Runs a coroutine in this context, and blocks until it has ended."""
+Caller = Callable[[], AbstractContextManager[object]]
+"""Gives the current thread the state of the code that enqueues a job, for a block without an `await`."""
+
+
+class Surroundings:
+    """The behaviour without a framework, where context variables carry all state."""
+
+    def after_hook(self, job: CurrentJob) -> AbstractContextManager[object]:
+        """Surround one `on_success` or `on_failure` hook. If entering raises, the hook is skipped."""
+        return nullcontext()
+
+    def async_hooks(self, job: CurrentJob, run: RunOnLoop) -> AbstractContextManager[RunOnLoop]:
+        """Provide the function with which this thread runs the job's async hooks."""
+        return nullcontext(run)
+
+    def caller(self) -> Caller:
+        """Capture the caller's state for `on_enqueue` hooks that run in another thread."""
+        return nullcontext
+
+    async def acaller(self) -> Caller:
+        """Async version of `caller`."""
+        return nullcontext
