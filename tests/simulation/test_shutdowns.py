@@ -68,3 +68,20 @@ def test_a_program_that_is_signalled_with_its_worker_costs_no_attempt(status: in
         assert world.promises.row(id).state is state
 
     World("plain", 0, max_attempts=1).check(scenario)
+
+
+def test_workers_that_are_replaced_within_the_grace_period_still_rescue() -> None:
+    def scenario(world: World) -> None:
+        id = world.enqueue("plain", 0.01)
+        victim = world.start_worker(1)
+        world.wait_until(lambda: world.promises.runs)
+        world.kill(victim)
+        world.kernel.sleep(2 * LEASE)
+        replaced = world.start_worker(1)
+        world.kernel.sleep(0.1)
+        world.stop(replaced, float("inf"))
+        world.wait_until(lambda: world.promises.row(id).state is State.QUEUED, every=0.1)
+        world.start_worker(1)
+        world.settle()
+
+    World("plain", 0).check(scenario)

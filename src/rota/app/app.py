@@ -913,7 +913,7 @@ class Rota:
             self._admin_store, waits, self.now(), pause, self._schedule_registry, ignored, long_lived=long_lived
         )
         if check_flag("jobs", jobs):
-            found += admin.check.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks)
+            found += admin.check.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks, ages=self._settings.ages)
         return found
 
     acheck = async_variant(check)

@@ -119,6 +119,11 @@ class Heartbeat:
         """Expire the lease of a worker whose process has exited, and rescue its jobs. Any thread may call this."""
         self._dead.append(worker)
 
+    def wait_for_rescue(self, should_wait: Callable[[], bool]) -> None:
+        """Wait out the grace period of a worker whose lease has expired. A replacement would begin that period anew."""
+        while self._rescuer.waiting and self.connected and self._thread.is_alive() and should_wait():
+            primitives.sleep(0.1)
+
     def stop(self) -> None:
         self._stopping.set()
         if self._thread.is_alive():

@@ -31,11 +31,13 @@ class HistoryFlusher:
 
     def _serve(self) -> None:
         self._recorder.usage = UsageMeter().sample
+        has_rolled_up = False
         while not self._stopping:
             # The jitter keeps workers that started together from all sampling the depth at once.
             self._recorder.due.wait(FLUSH_INTERVAL * random.uniform(0.8, 1.0))  # noqa: S311  # not for security
             self._recorder.due.clear()
             if not self._stopping:
                 self._recorder.flush()
+                has_rolled_up = True
         if self._recorder.has_data:
-            self._recorder.flush(roll_up=False)
+            self._recorder.flush(roll_up=not has_rolled_up)  # workers that all live for seconds must roll up too

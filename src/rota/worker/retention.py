@@ -10,7 +10,7 @@ from typing import Any
 from rota._utils.clock import Micros, monotonic
 from rota.admin import retention
 from rota.codec import message_of
-from rota.errors import RotaError, SchemaMismatch, StoreUnavailable
+from rota.errors import RotaError, SchemaMismatch, StoreSealed, StoreUnavailable
 from rota.model import State
 from rota.model.states import Fault
 from rota.rules import retention as pruning
@@ -23,6 +23,8 @@ from rota.worker.fault_report import FaultReport
 log = logging.getLogger("rota")
 _STOP_TIMEOUT = 3.0
 """Seconds that a stop waits for the current batch."""
+_EXIT_BUDGET = 2.0
+"""Seconds for which a worker that has not pruned yet does so when it exits."""
 
 
 class Pruner:
@@ -42,13 +44,17 @@ class Pruner:
         self._now = now
         self._trouble = trouble
         self._batch = pruning.MIN_BATCH
+        self._has_pruned = False
+        self._catches_up = False
         self._stopping = primitives.event()
         self._thread = primitives.thread("rota-pruner", self._serve)
 
     def start(self) -> None:
         self._thread.start()
 
-    def stop(self) -> None:
+    def stop(self, *, catch_up: bool = False) -> None:
+        """Stop the thread. With `catch_up`, a worker that exits before its first pruning prunes briefly now."""
+        self._catches_up = catch_up
         self._stopping.set()
         if self._thread.is_alive():
             self._thread.join(_STOP_TIMEOUT)
@@ -71,8 +77,22 @@ class Pruner:
                 wait = pruning.MAX_INTERVAL
                 with suppress(RotaError):
                     self._trouble.renew(Fault.CANNOT_PRUNE, message_of(error))
+        if self._catches_up and not self._has_pruned:
+            self._prune_at_exit()
         with suppress(RotaError):
             self._trouble.withdraw()
+
+    def _prune_at_exit(self) -> None:
+        give_up_at = monotonic() + _EXIT_BUDGET
+        try:
+            pause = self._prune()
+            while not self._has_pruned and monotonic() + pause < give_up_at:
+                primitives.sleep(pause)
+                pause = self._prune()
+        except (StoreUnavailable, SchemaMismatch, StoreSealed) as error:
+            log.debug("finished jobs could not be pruned: %s", error)
+        except Exception as error:  # noqa: BLE001  # the worker must still leave the store
+            log.warning("finished jobs could not be pruned: %s", message_of(error))
 
     def _prune(self) -> float:
         """Delete one batch, and return the seconds to wait before the next."""
@@ -82,6 +102,7 @@ class Pruner:
         deleted = retention.prune(self._store, ages, self._batch, self._now(), own)
         took = monotonic() - began
         if sum(deleted.values()) < self._batch:
+            self._has_pruned = True
             self._batch = pruning.MIN_BATCH
             return min(pruning.rest(each, took) for each in (self._ages, *own.values()))
         self._batch = pruning.next_batch(self._batch, took)

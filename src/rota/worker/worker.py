@@ -10,6 +10,7 @@ import threading
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from datetime import timedelta
+from functools import partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
@@ -401,6 +402,8 @@ class Worker(Generic[AppT]):
             with suppress(BaseException):  # logging itself may be what failed
                 cause = error.__cause__ if isinstance(error, ResourceError) else None
                 log.critical("the worker exits: %s", message_of(error), exc_info=cause)
+        if self._heartbeat is not None:
+            self._heartbeat.wait_for_rescue(lambda: self._release_in == math.inf)
         self._watchdog.dispatcher_ended(self.shutdown_timeout)
         try:
             if self._dispatcher is not None:
@@ -493,10 +496,19 @@ class Worker(Generic[AppT]):
         caught_up = all(thread is None or thread.caught_up for thread in (self._heartbeat, self._scheduler))
         return caught_up and dispatcher.idle() and dispatcher.hooks.idle and not dispatcher.awaits_suspects
 
+    def _background_stops(self) -> list[Callable[[], None]]:
+        """Return the calls that stop the scheduler, the heartbeat and the pruner."""
+        stops: list[Callable[[], None]] = [thread.stop for thread in (self._scheduler, self._heartbeat) if thread is not None]
+        if self._pruner is not None and self._heartbeat is not None:
+            is_orderly = self._heartbeat.connected and self.trouble is None and not self._watchdog.gave_up
+            is_test = self.app.clock is not None and self.burst is None  # which reads its jobs however far its clock has moved
+            stops.append(partial(self._pruner.stop, catch_up=is_orderly and not is_test))
+        return stops
+
     def _close(self) -> None:
         """Stop every thread and leave the store, even if the store is failing."""
         bounded = self._watchdog.run
-        bounded(*(thread.stop for thread in (self._scheduler, self._pruner, self._heartbeat) if thread is not None))
+        bounded(*self._background_stops())
         if (outcomes := self._outcomes) is not None and self._heartbeat is not None and self._heartbeat.connected:
             bounded(lambda: outcomes.close(failed=self.trouble is not None))
         if self._keeps_logs and self._dispatcher is not None:

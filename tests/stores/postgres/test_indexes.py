@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlsplit
 
 import psycopg
 import pytest
@@ -12,8 +13,11 @@ from click.testing import CliRunner
 
 from rota import Rota, State
 from rota.cli.group import rota
+from rota.stores.postgres import indexes
 from rota.stores.sql import queries
 from support.newer_schema import newer
+from support.patience import PATIENCE
+from support.pgbouncer import bouncing
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -68,20 +72,26 @@ def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_
 
 
 @pytest.mark.slow
-def test_explicit_migrations_wait_for_one_build_whatever_the_timeouts(url: str, caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize("pooled", [False, True])
+def test_a_migration_leaves_the_index_pending_rather_than_wait_or_fight_for_it(
+    postgres_server, url, pooled, caplog, monkeypatch
+) -> None:
     def migrate() -> list[str]:
-        with Rota(f"{url}&options=-clock_timeout%3D300") as app:
+        with Rota(through) as app:
             return app.migrate()
 
-    backup = start_backup(url)
-    with newer(SCRIPT), ThreadPoolExecutor() as pool:
-        with backup:
-            first = pool.submit(migrate)
-            eventually(lambda: is_valid(url) is False)
-            second = pool.submit(migrate)
-            eventually(lambda: "another process that builds an index" in caplog.text)
-            assert not wait([first, second], 0.5).done
-        assert (first.result(), second.result(), is_valid(url)) == (["0999_later", STEP], [], True)
+    with bouncing(postgres_server.directory) as bouncer, start_backup(url) as backup, newer(SCRIPT):
+        through = bouncer.url(urlsplit(url).path[1:]) if pooled else url
+        with monkeypatch.context() as patch:
+            patch.setattr(indexes, "_PATIENCE", 0.1)
+            assert (migrate(), is_valid(url)) == (["0999_later"], None)
+        assert f"backend process {backup.info.backend_pid} has a transaction open" in caplog.text
+        monkeypatch.setattr(indexes, "_PATIENCE", PATIENCE)
+        with ThreadPoolExecutor() as pool:
+            both = [pool.submit(migrate) for _ in range(2)]
+            eventually(lambda: "another process that builds it" in caplog.text)
+            backup.rollback()
+        assert (sorted(each.result() for each in both), is_valid(url)) == ([[], [STEP]], True)
 
 
 def test_the_printed_sql_builds_the_index_after_the_transaction(url: str) -> None:

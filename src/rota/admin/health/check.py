@@ -20,6 +20,7 @@ from rota.admin.health.problems.queues import (
     long_waits,
     unserved_queues,
 )
+from rota.admin.health.problems.retention import unpruned_jobs
 from rota.admin.health.problems.schedules import (
     MAX_DUE,
     current_schedules,
@@ -152,8 +153,12 @@ def check_jobs(
     counts: Sequence[Count] | None = None,
     failing: FailingJobs | None = None,
     tasks: Mapping[str, TaskTraits] | None = None,
+    ages: Mapping[State, Micros] | None = None,
 ) -> list[Problem]:
-    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options."""
+    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options.
+
+    With the app's retention in `ages`, it also counts the jobs that are far past that.
+    """
     current = store.vitals().now if now is None else now
     counts = unfinished_counts(store, now) if counts is None else counts
     failing = failing or read_failures(store, read_retrying(store))
@@ -170,6 +175,8 @@ def check_jobs(
         # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
         stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
         found += growing_backlogs(store, [count for count in counts if count.queue not in stuck], current)
+    if ages and tasks and now is None:  # without the app's code its retention is unknown, and a test prunes nothing
+        found += unpruned_jobs(store, ages)
     found += stuck_sequences(store, retried)
     found += stranded_followers(stranded_jobs(store, cancelled))
     return [problem for problem in found if problem.name not in ignore]

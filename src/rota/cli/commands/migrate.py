@@ -84,7 +84,10 @@ def migrate(ctx: click.Context, plan: bool, check: bool, as_json: bool, sql: boo
             echo(f"ran {name}")
         if ran:
             audit(app, "migrate", f"ran the migrations up to {ran[-1]}")
-        echo(_describe_current(app))
+        if pending := app.pending():
+            echo(f"left pending, which only slows some queries: {', '.join(each.name for each in pending)}")
+        else:
+            echo(_describe_current(app))
 
 
 @contextmanager

@@ -5,10 +5,12 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
 
 import psycopg
 
+from rota._utils.clock import monotonic
 from rota.errors import RotaError, StoreError
 from rota.model import Migration
 from rota.stores.postgres.connection import Connection
@@ -22,8 +24,11 @@ from rota.stores.sql.migrate import ConcurrentIndex
 log = logging.getLogger("rota")
 
 _POLL = 0.2
-"""Seconds between tries for the builders' lock, and between requests to cancel a build."""
+"""Seconds between checks for older transactions, and between requests to cancel a build."""
 _CANCEL_TRIES = 5
+_PATIENCE = 5.0
+"""Seconds for which `migrate` waits for older transactions."""
+_EXIT_GRACE = 1.0
 
 
 class IndexBuilder:
@@ -46,20 +51,32 @@ class IndexBuilder:
         ]
 
     def build(self, *, background: bool = False) -> list[str]:
-        """Build the indexes, and return the names of those steps. In the `background`, yield to another builder."""
+        """Build the indexes, and return the names of those steps. Yield to another builder.
+
+        Only a build in the `background` waits for a long transaction. Any other leaves the indexes pending, because that
+        transaction may be its caller's, as in an Alembic revision.
+        """
         if not migrate.concurrent_indexes("postgres"):
             return []
         with self._pool.session(self._queries, "generic") as session:
             if not self._missing(session):
                 return []
-        with self._pool.errors, closing(self._pool.connect()) as pipeline:
+        with self._pool.errors, ExitStack() as stack:
+            pipeline = stack.enter_context(closing(self._pool.connect()))
             session = Session(pipeline, self._queries)
             if not pipeline.pooled:
-                if not self._acquire_lock(session, wait=not background):
-                    return []
+                [(is_builder,)] = session.run("try_lock_indexes", schema_params(self._queries))
                 session.run("no_timeouts", {})
             elif background:
-                raise StoreError("behind a transaction pooler, workers cannot agree on which of them builds it")
+                raise StoreError("behind a transaction pooler, workers do not build it")
+            else:
+                is_builder = stack.enter_context(self._lock_behind_pooler())
+            if not is_builder:
+                if not background:
+                    log.warning("an index is left to another process that builds it: see pg_stat_progress_create_index")
+                return []
+            if not background and not self._older_transactions_end(session):
+                return []
             self._connection = connection = pipeline.driver()
             try:
                 return [self._build(session, connection, index) for index in self._missing(session)]
@@ -75,7 +92,11 @@ class IndexBuilder:
             self._thread.start()
 
     def stop(self) -> None:
-        """Cancel the thread's build. The next builder starts that index again."""
+        """Cancel the thread's build unless it ends in a moment. The next builder starts that index again."""
+        if self._thread is not None and not self._stopping.is_set():
+            self._thread.join(_EXIT_GRACE)  # or short-lived workers would never finish one
+            if self._connection is not None:
+                log.warning("the build of an index is cancelled: if workers always exit this soon, run `rota migrate`")
         self._stopping.set()
         for _ in range(_CANCEL_TRIES):  # a request that arrives between two statements has no effect
             if self._thread is None or not self._thread.is_alive():
@@ -94,16 +115,32 @@ class IndexBuilder:
                     "an index is missing, so some queries are slow: run `rota migrate` as the tables' owner (%s)", error
                 )
 
-    def _acquire_lock(self, session: Session, wait: bool) -> bool:
-        logged = False
-        while not session.run("try_lock_indexes", schema_params(self._queries))[0][0]:
-            if not wait:
-                return False
-            if not logged:
-                log.warning("waiting for another process that builds an index: see pg_stat_progress_create_index")
-                logged = True
+    @contextmanager
+    def _lock_behind_pooler(self) -> Iterator[bool]:
+        """Try to take the builders' lock in a transaction of its own, which keeps its session. Yield whether that worked."""
+        with closing(self._pool.connect()) as pipeline:
+            session = Session(pipeline, self._queries)
+            with session.transaction():
+                [(is_locked,)] = session.run("try_lock_indexes_in_transaction", schema_params(self._queries))
+                # This statement also drops the query's snapshot, for which the build would wait.
+                session.driver().execute(b"set local idle_in_transaction_session_timeout = 0")
+                yield is_locked
+
+    def _older_transactions_end(self, session: Session) -> bool:
+        """Wait briefly for the open transactions that a build would wait for, and return whether they have ended."""
+        give_up_at = monotonic() + _PATIENCE
+        params = {"names": sorted({self._queries.table(index.table) for index in migrate.concurrent_indexes("postgres")})}
+        older = set(map(tuple, session.run("transactions_before_build", params)))
+        while older and monotonic() < give_up_at:
             time.sleep(_POLL)
-        return True
+            older.intersection_update(map(tuple, session.run("transactions_before_build", params)))
+        if older:
+            log.warning(
+                "an index is left pending, because backend process %s has a transaction open. Some queries are slow until a "
+                "worker or the next `rota migrate` builds it",
+                min(pid for pid, _ in older),
+            )
+        return not older
 
     def _build(self, session: Session, connection: Connection, index: ConcurrentIndex) -> str:
         log.info("building the index %s", index.name)

@@ -422,6 +422,17 @@ where nspname = :schema and indisvalid
 -- Allow one builder of indexes per schema, until the session ends. It never waits: the build would wait for its snapshot.
 select pg_try_advisory_lock(hashtext('rota indexes'), hashtext(:schema))
 
+-- name: try_lock_indexes_in_transaction
+-- The same lock, until the transaction ends.
+select pg_try_advisory_xact_lock(hashtext('rota indexes'), hashtext(:schema))
+
+-- name: transactions_before_build
+-- The process and id of each other transaction that has a snapshot, or a lock on one of these tables.
+select distinct pid, virtualtransaction
+from pg_locks join pg_stat_activity using (pid)
+where pid <> pg_backend_pid() and datname = current_database() and usesysid is not null
+  and (backend_xmin is not null or relation in (select to_regclass(name) from unnest(:names) as name))
+
 -- name: no_timeouts
 -- Let this session's statements take as long as they need.
 select set_config(name, '0', false) from pg_settings where name in ('statement_timeout', 'lock_timeout', 'transaction_timeout')
