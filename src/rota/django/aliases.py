@@ -18,15 +18,16 @@ from rota._utils.fork import in_child
 from rota.app import Rota
 from rota.app.app import TrialApp
 from rota.django.config import Config
-from rota.django.connections import manage_connections
 from rota.django.execution import Executor
+from rota.django.framework import has_routine_receivers
 from rota.django.host import DjangoHost
 from rota.django.sandbox import protect
+from rota.django.surroundings import surroundings_of
 from rota.django.task_class import declared_options
 from rota.django.transactions import ProjectApp
 from rota.errors import ConfigError
 from rota.tasks.current_job import CurrentJob
-from rota.tasks.hooks.registry import FailedAttempt
+from rota.tasks.hooks.registry import FailedAttempt, Hook, When
 from rota.tasks.limits.registry import LimitRegistry
 
 declared_tasks: dict[str, Any] = {}
@@ -194,8 +195,9 @@ class Alias:
     def _attach(self, app: Rota) -> None:
         if app not in self._hooked:
             self._hooked.append(app)
-            manage_connections(app)
-            app.on_success(self._succeeded)
+            surroundings_of(app)
+            has_receivers = partial(has_routine_receivers, "task_finished")
+            app._hooks.append(Hook(When.SUCCESS, self._succeeded, None, has_work=has_receivers))
             app.on_failure(self._failed)
             app._lazy_store.loader = AppLoader(self.name)
             app._host = DjangoHost(self.config, app._lazy_store.loader)

@@ -3,33 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from typing import Any
 
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
-from rota.app import Rota
 from rota.django import sandbox
-from rota.django.job_state import SessionWatcher, default_locale, public_tenant
+from rota.django.job_state import SessionWatcher
 from rota.django.transactions import in_transaction
-from rota.tasks.current_job import CurrentJob
-from rota.tasks.hooks.registry import Hook, When
 
 
-def manage_connections(app: Rota) -> None:
-    """Recycle connections around every job of the app, outside its other hooks. This opens no connection."""
-
-    def around_job(job: CurrentJob) -> Iterator[None] | AsyncIterator[None]:
-        return _around_coroutine() if app.tasks[job.task].is_coroutine else _around_function()
-
-    app._hooks.prepend(Hook(When.AROUND, around_job, None))
-
-
-def _around_function() -> Iterator[None]:
+@contextmanager
+def recycled_connections() -> Iterator[None]:
+    """Check this thread's connections before the block, and release them afterwards. This opens no connection."""
     # A transaction that is already open belongs to the caller of `drain`, such as a `TestCase`.
     callers = []
-    with default_locale(), public_tenant(), SessionWatcher() as watcher:
+    with SessionWatcher() as watcher:
         for connection in connections.all(initialized_only=True):
             if in_transaction(connection):
                 callers.append(connection)
@@ -46,18 +36,15 @@ def _around_function() -> Iterator[None]:
                     _release(connection, watcher)
 
 
-recycled_connections = contextmanager(_around_function)
-
-
-async def _around_coroutine() -> AsyncIterator[None]:
-    """Give the job its own thread for ORM calls. Otherwise all async jobs would wait for one thread."""
+@asynccontextmanager
+async def own_thread(watcher: SessionWatcher) -> AsyncIterator[None]:
+    """Give the block its own thread for ORM calls. Otherwise all async jobs would wait for one thread."""
     async with ThreadSensitiveContext() as context:
-        with default_locale(), SessionWatcher() as watcher:
-            try:
-                yield
-            finally:
-                if context in SyncToAsync.context_to_thread_executor:  # otherwise the job never needed the thread
-                    await sync_to_async(_close_thread_connections)(watcher)
+        try:
+            yield
+        finally:
+            if context in SyncToAsync.context_to_thread_executor:  # otherwise the block never needed the thread
+                await sync_to_async(_close_thread_connections)(watcher)
 
 
 def _release(connection: Any, watcher: SessionWatcher) -> None:

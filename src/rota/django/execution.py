@@ -15,7 +15,6 @@ from rota._utils.signatures import read_signature
 from rota.app import Rota
 from rota.codec.json_values import check_size
 from rota.django.codec import JsonSignature
-from rota.django.connections import recycled_connections
 from rota.django.framework import TaskContext, has_routine_receivers, signals, task_backends
 from rota.django.parameters import Parameters
 from rota.django.results import row_of, stored_result
@@ -68,12 +67,9 @@ class Executor:
 
     def succeeded(self, job: CurrentJob, value: Any) -> None:
         """Send `task_finished` for a success that the store has recorded."""
-        if not has_routine_receivers("task_finished"):
-            return
         result = self._result(job, State.SUCCEEDED)
         object.__setattr__(result, "_return_value", value)
-        with recycled_connections():
-            self._send("task_finished", result)
+        self._send("task_finished", result)
 
     def failed(self, job: CurrentJob, failure: FailedAttempt) -> None:
         """Send `task_finished` for a final failure that the store has recorded."""
@@ -85,12 +81,11 @@ class Executor:
         result = stored_result(self.task, self.alias, row, [*self._earlier_attempts(job), last])
         error = failure.error or RuntimeError(failure.trace or failure.reason)
         traceback = error.__traceback__
-        with recycled_connections():
-            try:
-                raise error
-            except BaseException:  # noqa: BLE001  # receivers take the traceback from the exception being handled
-                error.__traceback__ = traceback
-                self._send("task_finished", result)
+        try:
+            raise error
+        except BaseException:  # noqa: BLE001  # receivers take the traceback from the exception being handled
+            error.__traceback__ = traceback
+            self._send("task_finished", result)
 
     def _function(self) -> Callable[..., Any]:
         func = self.task.func

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar, copy_context
 from typing import Any
 
@@ -13,6 +14,9 @@ from django.db import connections
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 from django.utils import timezone, translation
+
+Tenants = dict[str, tuple[Any, bool]]
+"""The arguments of `set_tenant`, by database alias."""
 
 _changes_session = re.compile(
     r"(?:^|;)\s*set\s+(?!local\b|transaction\b|constraints\b)|\bset_config\s*\((?![^()]*,\s*true\s*\))", re.IGNORECASE
@@ -56,6 +60,39 @@ def public_tenant() -> Iterator[None]:
                 copy_context().run(connection.set_schema_to_public)
 
 
+def has_tenants() -> bool:
+    """Return whether the project uses django-tenants."""
+    return "django_tenants" in sys.modules and hasattr(settings, "TENANT_MODEL")
+
+
+def active_tenants() -> Tenants:
+    """Return the tenants of this thread's connections that are not in the public schema."""
+    public = getattr(settings, "PUBLIC_SCHEMA_NAME", "public")
+    return {each.alias: (each.tenant, each.include_public_schema) for each in _with_tenants() if each.schema_name != public}
+
+
+class CallerState:
+    """The current language and time zone, and these tenants. Django shows none of them to another thread."""
+
+    def __init__(self, tenants: Tenants) -> None:
+        self._tenants = tenants
+        self._language = translation.get_language()
+        self._zone = timezone.get_current_timezone()
+
+    @contextmanager
+    def applied(self) -> Iterator[None]:
+        with ExitStack() as stack:
+            if self._language != translation.get_language():
+                stack.enter_context(translation.override(self._language))
+            if self._zone is not timezone.get_current_timezone():
+                stack.enter_context(timezone.override(self._zone))
+            if self._tenants:
+                stack.enter_context(public_tenant())
+            for alias, tenant in self._tenants.items():
+                copy_context().run(connections[alias].set_tenant, *tenant)
+            yield
+
+
 def _with_tenants() -> list[Any]:
     return [each for each in connections.all(initialized_only=True) if hasattr(each, "set_schema_to_public")]
 
@@ -66,6 +103,11 @@ class SessionWatcher:
     def __init__(self) -> None:
         self.changed: set[Any] = set()
         self._watched: list[Any] = []
+
+    @staticmethod
+    def current() -> SessionWatcher:
+        """Return the watcher of the running task or hook."""
+        return _watcher.get() or SessionWatcher()
 
     def __enter__(self) -> SessionWatcher:
         self._outer = _watcher.get()

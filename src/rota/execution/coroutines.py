@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from contextvars import Context, copy_context
 from functools import partial
+from typing import TypeVar
 
 from rota._utils.clock import SECOND
 from rota._utils.contexts import inherited
@@ -16,19 +17,26 @@ from rota.execution.perform import aperform
 from rota.model import Outcome
 from rota.tasks.resources.environment import current, waiting_loops
 
+T = TypeVar("T")
+
 
 def perform_on_loop(attempt: Attempt, *, timed: bool = True, serve_thread: bool = False) -> Outcome:
     """Run an async task to completion, inside `Runtime.inline`. If `timed`, it is cancelled at its timeout.
 
     With `serve_thread`, and always under `sync_to_async`, the task's own `sync_to_async` calls run in this thread.
     """
-    if not serve_thread and not _called_by_asgiref():
+    if not serve_thread and not called_by_asgiref():
         return _perform(attempt, timed)
+    return serving_thread(partial(_perform, attempt, timed))
+
+
+def serving_thread(run: Callable[[Callable[[], None]], T]) -> T:
+    """Serve a coroutine's `sync_to_async` calls in this thread. `run` gets a function that the coroutine must call first."""
     from asgiref.sync import AsyncToSync, SyncToAsync, async_to_sync, sync_to_async
 
-    def bridged() -> Outcome:
+    def bridged() -> T:
         # asgiref hides its state from a loop thread that it did not start, so the job is told which thread serves it.
-        return _perform(attempt, timed, partial(setattr, AsyncToSync.executors, "current", AsyncToSync.executors.current))
+        return run(partial(setattr, AsyncToSync.executors, "current", AsyncToSync.executors.current))
 
     # asgiref remembers the last loop that called into a thread, and a later `async_to_sync` would wait for our paused one.
     remembered = vars(SyncToAsync.threadlocal)
@@ -76,7 +84,7 @@ def _job_context(attempt: Attempt) -> Context:
     return context
 
 
-def _called_by_asgiref() -> bool:
+def called_by_asgiref() -> bool:
     """Return whether `sync_to_async` is running this thread."""
     asgiref = sys.modules.get("asgiref.sync")
     if asgiref is None or running_loop() is not None:

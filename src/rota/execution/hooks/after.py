@@ -21,6 +21,7 @@ from rota.stores.base import Store, WorkflowStore
 from rota.stores.fallback import extended
 from rota.tasks.current_job import CurrentJob, attempt_of, enter
 from rota.tasks.hooks.registry import FailedAttempt, Hook, Hooks, When
+from rota.tasks.hooks.surroundings import RunOnLoop
 from rota.tasks.resources.resource import as_context_manager
 from rota.tasks.resources.scope import ResourceScope
 from rota.tasks.resources.work import Owner, Work
@@ -102,7 +103,8 @@ class AfterHooks:
 
     def _call(self, hooks: list[Hook], job: CurrentJob, argument: object, context: str | None) -> None:
         for hook in hooks:
-            copy_context().run(self._call_one, hook, job, argument, context)
+            if hook.has_work is None or hook.has_work():
+                copy_context().run(self._call_one, hook, job, argument, context)
 
     def _call_one(self, hook: Hook, job: CurrentJob, argument: object, context: str | None) -> None:
         enter(job)
@@ -110,31 +112,34 @@ class AfterHooks:
             with own_copies(), reporting(), ExitStack() as contexts:
                 if context is not None and self._restore is not None:
                     self._restore(context)
-                self._enter_contexts(contexts, job)
+                surroundings = self._hooks.surroundings
+                contexts.enter_context(surroundings.after_hook(job))
+                on_loop = contexts.enter_context(surroundings.async_hooks(job, self._loop.run))
+                self._enter_contexts(contexts, job, on_loop)
                 with _scope(job, blocking=True):
                     returned = hook.function(job, argument)
                 if isinstance(returned, Coroutine):
-                    self._loop.run(_with_resources(job, returned), copy_context())
+                    on_loop(_with_resources(job, returned), copy_context())
         except BaseException as error:  # noqa: BLE001  # logged or re-raised
             handle_hook_error(hook, job, error, save_late_warning)
 
-    def _enter_contexts(self, contexts: ExitStack, job: CurrentJob) -> None:
+    def _enter_contexts(self, contexts: ExitStack, job: CurrentJob, on_loop: RunOnLoop) -> None:
         """Enter the contexts of `wrap_jobs`. One that fails is skipped: the hook may be about to report that very failure."""
         for hook in self._hooks.of(When.AROUND, job.task):
             if hook.context is not None:
                 try:
-                    self._enter(contexts, as_context_manager(hook.context()))
+                    self._enter(contexts, as_context_manager(hook.context()), on_loop)
                 except Exception as error:  # noqa: BLE001  # logged
                     handle_hook_error(hook, job, error, save_late_warning)
 
-    def _enter(self, contexts: ExitStack, manager: Any) -> None:
+    def _enter(self, contexts: ExitStack, manager: Any, on_loop: RunOnLoop) -> None:
         if isinstance(manager, AbstractContextManager):
             contexts.enter_context(manager)
             return
         context = copy_context()
 
         def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
-            return call_with_shared_context(context, lambda: self._loop.run(coroutine, context))
+            return call_with_shared_context(context, lambda: on_loop(coroutine, context))
 
         run(manager.__aenter__())
         contexts.push(lambda *details: run(manager.__aexit__(*details)))

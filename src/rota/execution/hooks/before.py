@@ -34,7 +34,7 @@ _MISSING: Any = object()
 
 def call_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callable[[], Any]) -> Any:
     """Run a synchronous task inside its hooks, in this thread and context. Returns or raises what the task does."""
-    with HookLoop() as loop:
+    with HookLoop() as loop, _attempt(job).task.hooks.surroundings.async_hooks(job, loop.run) as run:
         context = copy_context()
 
         async def call() -> CallResult:
@@ -44,7 +44,7 @@ def call_wrapped(hooks: Sequence[Hook], job: CurrentJob, function: Callable[[], 
                 return None, error
 
         async def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
-            return call_with_shared_context(context, lambda: loop.run(coroutine, context))
+            return call_with_shared_context(context, lambda: run(coroutine, context))
 
         return _unwrap(_run_synchronously(_run_with_hooks(hooks, job, call, run_coroutine)))
 
@@ -189,7 +189,7 @@ class _Around:
                 return True
             self._log_misuse("returned without yielding; the task runs anyway")
         except BaseException as error:  # logged or re-raised
-            if self.hook.context is not None:
+            if self.hook.context is not None or self.hook.is_required:
                 raise
             handle_hook_error(self.hook, self._job, error)
         return False

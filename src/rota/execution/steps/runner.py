@@ -187,7 +187,13 @@ class Steps:
     async def agather(
         self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
     ) -> list[Any]:
-        look = partial(self._gathers.gather, gather=Gather(task, calls, timeout, fail_fast))
+        gather = Gather(task, calls, timeout, fail_fast)
+        caller = await self._run.client.hooks.surroundings.acaller()
+
+        def look(call: Call) -> list[Any]:
+            with caller():
+                return self._gathers.gather(call, gather)
+
         return await self._wait(name, name, look, suspend, runs_task_code=True)
 
     def receive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:

@@ -166,6 +166,7 @@ class Map:
 
     def pairs(self) -> Generator[Pair, None, None]:
         self._start()
+        self._sender.caller = self.task.client.hooks.surroundings.caller()
         with closing(self):
             while self._has_more() or self._window:
                 for _ in self._reads():
@@ -181,6 +182,7 @@ class Map:
         import asyncio  # a worker imports this module, and may have no async task
 
         self._start()
+        self._sender.caller = await self.task.client.hooks.surroundings.acaller()
         in_thread = self.task.client.in_thread
         working: asyncio.Future[None] | None = None
         try:

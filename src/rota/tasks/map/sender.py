@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import threading
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import copy_context
 from typing import Any, Protocol
 
@@ -15,6 +15,7 @@ from rota.model import NewJob, State
 from rota.rules.options import Options
 from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.enqueuer import Enqueuer
+from rota.tasks.hooks.surroundings import Caller
 from rota.tasks.job import Job
 
 _LINGER = 0.05
@@ -46,6 +47,7 @@ class Sender:
         """The jobs whose insert has not returned, by the item's position. It may have been committed."""
         self.sent: dict[int, Job[Any]] = {}
         """The stored jobs, in order. The caller removes those that have finished."""
+        self.caller: Caller = nullcontext
         self._give_up_at = math.inf
         self._has_stored = False
         self._thread: threading.Thread | None = None
@@ -96,7 +98,8 @@ class Sender:
         jobs = self.unsent.copy()
         retention = self._task.shortest_retention / SECOND
         self._give_up_at = min(self._give_up_at, monotonic() + retention)
-        stored = self._client.enqueue(list(jobs.values()), None, (self._task.name, self._options))
+        with self.caller():
+            stored = self._client.enqueue(list(jobs.values()), None, (self._task.name, self._options))
         self.sent.update(zip(jobs, stored, strict=True))
         for position in jobs:
             del self.unsent[position]
