@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -115,6 +116,24 @@ from django_tenants.models import DomainMixin, TenantMixin
 class Client(TenantMixin): ...
 class Domain(DomainMixin): ...
 """
+RECIPE = """
+from asgiref.sync import sync_to_async
+from django.db import connection
+
+from rota.django import app
+
+@app.on_enqueue
+def save_tenant(call):
+    call.metadata["tenant"] = connection.schema_name
+
+@app.on_start
+def enter_tenant(job):
+    def enter():
+        connection.set_schema(job.metadata.get("tenant", "public"))
+
+    # An async task's queries run in another thread, which has its own connection.
+    return sync_to_async(enter)() if app.tasks[job.task].is_coroutine else enter()
+"""
 TENANTS = """
 from django_tenants.utils import schema_context
 from shop import tasks
@@ -131,6 +150,7 @@ leave_tenant.enqueue()
 tasks.work(tasks.run.enqueue(read))
 
 import shop.recipe
+assert "rota.W005" in str(django.core.checks.run_checks())
 results = []
 for task in (tasks.run, tasks.arun, tasks.isolated):
     for name in ("a", "b", "public"):
@@ -146,20 +166,101 @@ with schema_context("b"):
     drain()
     print(*(app.get(each.id).result() for each in results), tasks.query(read))
 """
+INSTRUMENTED = """
+import threading, time
+from unittest import TestCase
+from asgiref.sync import async_to_sync
+from django.test import RequestFactory
+from django_tenants.utils import schema_context
+from rota import Every, current_job
+from rota.django.views import dashboard
+from rota.worker import Worker
+from shop import tasks
+from shop.models import Client
+
+with connection.schema_editor() as editor:
+    editor.create_model(Client)
+Client.objects.bulk_create(Client(schema_name=name) for name in ("a", "b", "dropped"))
+read, ran, hooked = "select name from owner", [], []
+
+@app.task(key=lambda label: label)
+def note(label: str) -> None:
+    assert isinstance(connection.tenant, Client)
+    ran.append((label, tasks.query(read)))
+    if label == "post":
+        current_job().receive_next("line")
+    if label == "saved":
+        app.delete_schedule(note, "often")
+
+note.on_success(lambda job, result: hooked.append(tasks.query(read)))
+
+async def blocking() -> None:
+    note.enqueue("blocking")
+
+@app.task
+async def parent() -> None:
+    await current_job().astep("enqueue", blocking)
+    await current_job().agather("children", note.using(key=None), [("child",)])
+
+async def view():
+    await note.aenqueue("async")
+    await note.apost("line", 1, "id", args=["post"])
+    await note.asave_schedule(Every(1, name="often"), "saved")
+    assert await app.apause_schedule(note, "often")
+    assert [(each.name, each.status) for each in await app.aschedules()] == [("often", "paused")]
+
+reads = {}
+for name in "ab":
+    with schema_context(name):
+        async_to_sync(view)()
+        assert app.resume_schedule(note, "often")
+        note.enqueue_many([("declared",), ("declared",)])
+        note.using(replace=True).enqueue("debounced")
+        job = note.using(key_until="forever", sequence="s").enqueue("lasting")
+        assert job.row.sequence == f"rota.tenant:{name}:s"
+        assert [each.id for each in app.jobs(key="lasting")] == [each.job for each in app.lasting_keys()] == [job.id]
+        parent.enqueue()
+        reads[name] = tasks.arun.enqueue(read)
+        with TestCase().assertRaises(django.core.exceptions.PermissionDenied):
+            dashboard(RequestFactory().get("/", HTTP_HOST="127.0.0.1"))
+with schema_context("b"):
+    assert app.release_key(note, "lasting").job == job.id
+    isolated = tasks.isolated.enqueue(read)
+gone = [note.using(metadata={"tenant": name}).enqueue("gone") for name in ("deleted", "dropped")]
+
+def stop_when_done():
+    while app.schedules() or app.jobs(status=["scheduled", "queued", "held", "running"]):
+        time.sleep(0.05)
+    worker.stop()
+
+worker = Worker(app, poll=0.05)
+threading.Thread(target=stop_when_done, daemon=True).start()
+worker.run()
+labels = "async", "post", "saved", "declared", "debounced", "lasting", "blocking", "child"
+assert set(ran) == {(label, name) for label in labels for name in "ab"}, ran
+assert sorted(hooked) == sorted(name for _, name in ran), hooked
+assert [app.get(reads[name].id).result() for name in "ab"] == ["a", "b"]
+assert isolated.result() == ["b", None]
+assert all("no longer exists" in app.get(each.id).row.reason for each in gone)
+assert "rota.W005" not in str(django.core.checks.run_checks())
+"""
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it")
-def test_the_guides_recipe_for_django_tenants(postgres_server: PostgresServer, folder: Path) -> None:
-    [recipe] = [code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "save_tenant" in code]
-    (folder / "shop/recipe.py").write_text(recipe)
+def test_django_tenants_with_own_hooks_and_with_instrument(postgres_server: PostgresServer, folder: Path) -> None:
+    [guide] = [
+        code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "tenants.instrument()" in code
+    ]
+    (folder / "shop/recipe.py").write_text(RECIPE)
+    (folder / "shop/guide.py").write_text(guide)
     (folder / "shop/models.py").write_text(MODELS)
     shared = ["django_tenants", "django.contrib.contenttypes", "rota.django", "shop"]
     with postgres_server.database() as url:
-        output = python(
+        run = partial(
+            python,
             folder,
             "-c",
-            SET_UP + "import django.test.utils\ncall_command('migrate_schemas', shared=True, verbosity=0)" + TENANTS,
             DATABASES={"default": database_of(url, CONN_MAX_AGE=None, ENGINE="django_tenants.postgresql_backend")},
             DATABASE_ROUTERS=["django_tenants.routers.TenantSyncRouter"],
             INSTALLED_APPS=[*shared, "bakery"],
@@ -168,4 +269,6 @@ def test_the_guides_recipe_for_django_tenants(postgres_server: PostgresServer, f
             TENANT_MODEL="shop.Client",
             TENANT_DOMAIN_MODEL="shop.Domain",
         )
+        output = run(SET_UP + "import django.test.utils\ncall_command('migrate_schemas', shared=True, verbosity=0)" + TENANTS)
+        run(SET_UP + INSTRUMENTED, TASKS=backend(imports=["shop.guide"]))
     assert output.splitlines() == ["public", "a b public a b public ['a', None] ['b', None] ['public', None]", "a a b"]

@@ -1078,7 +1078,8 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `pause_schedule`."""
-        with await self._client.in_tenant():
+        caller = await self._client.acaller()
+        with caller():
             edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection)
         return await edit.aapply()
 
@@ -1093,7 +1094,8 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `resume_schedule`."""
-        with await self._client.in_tenant():
+        caller = await self._client.acaller()
+        with caller():
             edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection)
         return await edit.aapply()
 
@@ -1108,7 +1110,8 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `delete_schedule`."""
-        with await self._client.in_tenant():
+        caller = await self._client.acaller()
+        with caller():
             edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection)
         return await edit.aapply()
 
@@ -1446,7 +1449,13 @@ class Rota:
         return None if self.clock is None else to_timestamp(self.clock(), "clock")
 
     async def _in_thread(self, call: Callable[[], T]) -> T:
-        return await self._client.in_thread(call)
+        caller = await self._client.acaller()
+
+        def as_caller() -> T:
+            with caller():
+                return call()
+
+        return await self._client.in_thread(as_caller)
 
     def close(self) -> None:
         """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -48,7 +48,7 @@ from rota.tasks.dependencies.parents import Parent
 from rota.tasks.enqueuer import Batch
 from rota.tasks.hooks.enqueue import HookedEnqueue
 from rota.tasks.hooks.registry import AnyHook, When, checked_hook
-from rota.tasks.hooks.tenants import pinned_tenant
+from rota.tasks.hooks.surroundings import Caller
 from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
 from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.scope import current_scope
@@ -131,7 +131,8 @@ class Client:
         await self._abefore_hooks()
         if not self.hooks.has_enqueue:
             return await self._aenqueue(job, connection)
-        with await self.in_tenant(), HookedEnqueue(self.hooks, self.max_payload, job.task, job) as hooked:
+        caller = await self.hooks.surroundings.acaller()
+        with HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller) as hooked:
             return _reported(hooked, [await self._aenqueue(hooked.stamp(job), connection)])[0]
 
     async def aenqueue_many(
@@ -142,7 +143,8 @@ class Client:
         keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
         if not self.hooks.has_enqueue or batch is None:
             return await self._aenqueue_many(jobs, connection, keyed)
-        with await self.in_tenant(), HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
+        caller = await self.hooks.surroundings.acaller()
+        with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True, caller=caller) as hooked:
             return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection, keyed))
 
     def _before_hooks(self, action: str) -> None:
@@ -161,17 +163,15 @@ class Client:
             await in_new_thread(packages.load)
 
     def tenant(self) -> str | None:
-        """Return the tenant to which the caller's keys and schedule names belong. A coroutine needs `in_tenant`."""
+        """Return the tenant to which the caller's keys and schedule names belong. A coroutine needs `acaller`."""
         if self.packages is not None:
             self.packages.load()
-        return None if self.hooks.tenants is None else self.hooks.tenants.current()
+        return None if self.hooks.tenant is None else self.hooks.tenant()
 
-    async def in_tenant(self) -> AbstractContextManager[None]:
+    async def acaller(self) -> Caller:
         """Return a context in which synchronous code, on any thread, has the tenant of this coroutine."""
         await self._aload_packages()
-        if self.hooks.tenants is None:
-            return nullcontext()
-        return pinned_tenant(await self.hooks.tenants.acurrent())
+        return await self.hooks.surroundings.acaller()
 
     def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         connection = self._connection_or_scope(connection)
@@ -262,8 +262,10 @@ class Client:
     async def asave_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
         warn_of_misleading_step(job.task, timing)
-        with await self.in_tenant():
-            await schedules.ScheduleEdit.save(self, timing, job, given, connection).aapply()
+        caller = await self.acaller()
+        with caller():
+            edit = schedules.ScheduleEdit.save(self, timing, job, given, connection)
+        await edit.aapply()
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""
@@ -333,8 +335,7 @@ class Client:
         return connection
 
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
-        with await self.in_tenant():
-            return await self.batcher.run(call, may_wait=may_wait)
+        return await self.batcher.run(call, may_wait=may_wait)
 
     def capture_context(self, args: str) -> str | None:
         """Serialize the context variables for a job with these arguments; see `rota.tasks.propagation`."""
@@ -536,19 +537,29 @@ class Client:
     async def apost_to_key(
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Job[Any] | None:
-        with await self.in_tenant(), self._posting(job, message, id_until, connection) as (post, handle):
+        caller = await self.acaller()
+        with self._posting(job, message, id_until, connection, caller=caller) as (post, handle):
             return handle(
                 await (run_lending_loop(partial(self._post_eagerly, post, connection)) if self.app.eager else post.asend())
             )
 
     @contextmanager
     def _posting(
-        self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
+        self,
+        job: NewJob,
+        message: tuple[str, object, str | None],
+        id_until: Duration,
+        connection: object,
+        caller: Caller = nullcontext,
     ) -> Iterator[tuple[messages.PostToKey, Callable[[Inserted | Job[Any] | None], Job[Any] | None]]]:
         """Surround a post to a key with the enqueue hooks. Yield it with a function that turns its result into a handle."""
         self._before_hooks("posts a message")
         connection = self.joined_connection(connection)
-        with HookedEnqueue(self.hooks, self.max_payload, job.task, job) if self.hooks.has_enqueue else nullcontext() as hooked:
+        with (
+            HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller)
+            if self.hooks.has_enqueue
+            else nullcontext() as hooked
+        ):
 
             def handle(result: Inserted | Job[Any] | None) -> Job[Any] | None:
                 jobs = [result] if isinstance(result, Job) else []

@@ -21,6 +21,7 @@ from django.views.decorators.csrf import csrf_exempt
 from rota.django import names
 from rota.django.aliases import get_alias, rota_aliases
 from rota.django.discovery import load_app
+from rota.django.tenants import refuse_tenant
 from rota.errors import DriverMissing
 
 if TYPE_CHECKING:
@@ -38,6 +39,7 @@ def dashboard(
     `admin_sites` are the sites that must admit the user, in place of those that are mounted.
     """
     request.get_host()  # enforces ALLOWED_HOSTS
+    refuse_tenant()
     if not apps.is_installed("django.contrib.auth") or not hasattr(request, "user"):
         raise ImproperlyConfigured(
             "rota.django.urls needs Django's login: add django.contrib.auth to INSTALLED_APPS and AuthenticationMiddleware to "
@@ -119,6 +121,7 @@ def _application(request: Any, role: Literal["viewer", "operator"], alias: str) 
 
     with _loading:
         app = load_app(alias)
+    refuse_tenant()  # again, if the task modules have only now been imported
     access = Access(role, user=str(request.user.get_username()))
     admin = _url_of("admin:index") if getattr(request.user, "is_staff", False) else None
     options = {"links": {"Django admin": admin} if admin else {}, **get_alias(alias).config.dashboard}

@@ -52,10 +52,11 @@ class HookedEnqueue:
         self._entered: list[tuple[Hook, Generator[None, None, None]]] = []
         self._metadata: str | None = None
         self._warned = False
-        self._has_tenants = hooks.tenants is not None
+        self._has_tenants = hooks.tenant is not None
         self._tenant = None
-        if hooks.tenants is not None and schedule is None:  # a scheduled run has no caller
-            self._tenant = hooks.tenants.current()
+        if hooks.tenant is not None and schedule is None:  # a scheduled run has no caller
+            with caller():
+                self._tenant = hooks.tenant()
 
     def __enter__(self) -> HookedEnqueue:
         token = _in_hook.set(True)

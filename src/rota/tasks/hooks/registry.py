@@ -18,7 +18,6 @@ from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.declaration.origin import Origin, current_origin
 from rota.tasks.hooks.surroundings import Surroundings
-from rota.tasks.hooks.tenants import Tenants
 from rota.tasks.resources.resource import as_context_manager
 
 
@@ -143,8 +142,9 @@ class Hooks:
         self._all: list[Hook] = []
         self.surroundings = Surroundings()
         self.has_enqueue = False
-        """Whether there is an `on_enqueue` hook, or `tenants`."""
-        self.tenants: Tenants | None = None
+        """Whether there is an `on_enqueue` hook, or `tenant`."""
+        self.tenant: Callable[[], str | None] | None = None
+        """An integration's function that returns the caller's tenant, if it has one."""
         self.has_before = False
         """Whether there is an `around` or `on_start` hook. An attribute, because it is read for every job."""
         self.has_after = False
@@ -176,9 +176,9 @@ class Hooks:
         self._all.insert(0 if inside is None else self._all.index(inside) + 1, hook)
         self.has_before = True
 
-    def scope_to(self, tenants: Tenants) -> None:
+    def scope_to(self, tenant: Callable[[], str | None]) -> None:
         """Give each new job its caller's tenant."""
-        self.tenants = tenants
+        self.tenant = tenant
         self.has_enqueue = True
 
     def of(self, when: When, task: str) -> list[Hook]:
