@@ -166,7 +166,7 @@ def _can_await_thread() -> bool:
 @contextmanager
 def _schema_from_metadata(job: CurrentJob, _is_hook: bool) -> Iterator[None]:
     """Serve projects that store the schema as `metadata["tenant"]`, and enter it for the task in an `on_start` hook."""
-    from django_tenants.utils import get_tenant_database_alias, schema_exists
+    from django_tenants.utils import get_tenant_database_alias, schema_exists  # type: ignore[import-untyped]
 
     name = job.metadata["tenant"]
     try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import wraps
@@ -42,6 +43,8 @@ from rota.tasks.task import CALL_OPTIONS, BoundTask, CallDefaults, Calls
 
 P = ParamSpec("P")
 R = TypeVar("R")
+immediate_call: ContextVar[tuple[object, Callable[..., Any]] | None] = ContextVar("rota_immediate_call", default=None)
+"""The task that `ImmediateBackend` is about to call, and the function that runs it with its resources."""
 F = TypeVar("F", bound=Callable[..., Any])
 _JOB_OPTIONS = frozenset(CALL_OPTIONS) - {"priority"}
 
@@ -78,7 +81,15 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
 
         def enqueue(self, *args: P.args, **kwargs: P.kwargs) -> RotaTaskResult[R]: ...
         async def aenqueue(self, *args: P.args, **kwargs: P.kwargs) -> RotaTaskResult[R]: ...
-        def call(self, *args: P.args, **kwargs: P.kwargs) -> R: ...
+
+    def call(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Call the task function in this thread, without a job."""
+        function = super().call
+        if (pending := immediate_call.get()) is not None and pending[0] is self:
+            immediate_call.set(None)
+            function = pending[1]
+        result: R = function(*args, **kwargs)
+        return result
 
     @hint_keywords("django using")
     def using(
