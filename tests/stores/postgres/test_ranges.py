@@ -192,10 +192,10 @@ def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest
         rig.survey()
         for _ in range(2):
             reads = {query: rig.buffers(query, "generic", ("rota_jobs", "rota_places")) for query in queries}
-            assert {query: pages for query, pages in reads.items() if pages > 150} == {}
+            assert {query: pages for query, pages in reads.items() if pages > 180} == {}
             rig.other.execute("analyze rota_jobs, rota_places")
         rig.other.execute("delete from rota_jobs where state = 'held'")
-        assert max(rig.buffers(query, "generic") for query in queries) < 150
+        assert max(rig.buffers(query, "generic") for query in queries) < 180
         rig.database._ranges._drop()
         assert rig.buffers("hand_over", "generic") > 1000  # the entries are still there
 

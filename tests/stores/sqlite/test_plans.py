@@ -5,13 +5,15 @@ from __future__ import annotations
 import sqlite3
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 
 from rota._utils.ids import new_id
-from rota.model import NewJob
+from rota.model import ClaimRequest, NewJob
 from rota.stores import open_store
 from rota.stores.sqlite.queries import bind, query_statements
+from rota.testing.contract.helpers import join
 from support.query_plans import HOT
 
 
@@ -75,3 +77,20 @@ def test_failed_jobs_are_found_newest_first_along_their_own_index(database: sqli
     assert [row[3] for row in database.execute(f"explain query plan {statement}", bound)] == [
         "SCAN rota_history USING INDEX rota_history_failed"
     ]
+
+
+def test_a_skipped_backlog_is_indexed_by_task_for_as_long_as_it_lasts(tmp_path) -> None:
+    def plan() -> str:
+        with closing(sqlite3.connect(tmp_path / "jobs.db")) as connection:
+            [statement] = query_statements()["first_by_task"]
+            return str(connection.execute(f"explain query plan {statement}", defaultdict(lambda: "[]")).fetchall())
+
+    with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
+        store.insert(NewJob(new_id(), "paused", "q", "[]") for _ in range(300))
+        worker = join(store)
+        assert store.claim(ClaimRequest(worker, ("q",), 5, skip_tasks={"q": ("paused",)})) == []
+        store.prune({}, 1)
+        assert plan().count("rota_jobs_ready_by_task (queue=?") == 3
+        store.claim(ClaimRequest(worker, ("q",), 300))
+        store.prune({}, 1)
+        assert "by_task" not in plan()

@@ -5,6 +5,9 @@ records the ranges of the indexes that have waiting jobs, and its own snapshot. 
 gave it its position. So a waiting job is either within the ranges or has an id that the snapshot did not see, and the queries
 of `ranges.sql` read only those two sets. That holds for a survey of any age, and needs no notification.
 Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
+
+The jobs of a paused or unknown task are in a claim's way like dead entries. Claims that skip tasks therefore have a survey of
+their own, whose ranges leave those tasks out.
 """
 
 from __future__ import annotations
@@ -77,13 +80,21 @@ class _Survey(NamedTuple):
 
 
 class Ranges:
-    """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool."""
+    """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool.
 
-    def __init__(self, read: Callable[[str, Params], list[Row]]) -> None:
+    With `skip`, the survey is always needed, and serves only the claims that have this parameter.
+    """
+
+    def __init__(self, read: Callable[[str, Params], list[Row]], skip: str | None = None) -> None:
         self._read = read
+        self._skip = skip
+        self._skipping: Ranges | None = None
+        """The ranges for the latest claim, if that skipped tasks."""
         self._lock = threading.Lock()
         self._survey: _Survey | None = None
         self._check_at = self._full_survey_at = self._needed_until = 0.0
+        if skip is not None:
+            self._needed_until = math.inf
         self._held_since = math.inf
         self._calls_until_check = 0
         self._mark: str | None = None
@@ -98,6 +109,8 @@ class Ranges:
 
     def update(self) -> None:
         """Check for an old snapshot and renew the survey, if it is time to. The caller must hold no connection of the pool."""
+        if (skipping := self._skipping) is not None:
+            skipping.update()
         if not self._lock.acquire(blocking=False):
             return
         try:
@@ -119,15 +132,27 @@ class Ranges:
     def check_soon(self) -> None:
         """Make the next `update` check whether the server is still the same."""
         self._check_at = self._calls_until_check = 0
+        self._skipping = None
 
     def adapt(self, calls: Sequence[Call]) -> Sequence[Call]:
         """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
-        survey = self._survey
-        if survey is None:
-            return calls
-        return [self._adapt(query, params, survey) if query in _ADAPTED else (query, params) for query, params in calls]
+        return [self._adapt(*call) if call[0] in _ADAPTED else call for call in calls]
 
-    def _adapt(self, query: str, params: Params, survey: _Survey) -> Call:
+    def _survey_for_claim(self, skip: str | None) -> _Survey | None:
+        if skip is None:
+            self._skipping = None
+            return self._survey
+        skipping = self._skipping
+        if skipping is None or skipping._skip != skip:
+            self._skipping = skipping = Ranges(self._read, skip)
+        return skipping._survey or self._survey
+
+    def _adapt(self, query: str, params: Params) -> Call:
+        survey = self._survey
+        if query in _CLAIMS:
+            survey = self._survey_for_claim(cast("str | None", params.get("skip")))
+        if survey is None:
+            return query, params
         if query in _CLAIMS:
             # Only the queues that have jobs make a claim dearer here, so only they decide whether to merge.
             busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
@@ -159,7 +184,7 @@ class Ranges:
         partitions = self._busiest_partitions()
         new = [partition for partition in partitions if partition not in known]
         params = {**params, "held_ranges": _held_json(known, partitions), "partitions": as_json(new), "many": _MAX_HELD_RANGES}
-        [(*surveyed, found, held)] = self._read(query, params)
+        [(*surveyed, found, held)] = self._read(query, {**params, "skip": self._skip})
         ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
         if len(ranges) > _MAX_RANGES:
             self._survey = None

@@ -172,10 +172,14 @@ rollback to savepoint rota_mark
 
 -- name: maintenance_due
 -- Whether a partition's recheck is further ahead than the minute that claims set, which means that the clock was set back; and
--- whether a schedule and a lasting key have expired.
+-- whether a schedule and a lasting key have expired; and whether SQLite has an index to drop.
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
        exists (select 1 from rota_schedules where keep_until < :now),
-       exists (select 1 from rota_keys where expires_at <= :now)
+       exists (select 1 from rota_keys where expires_at <= :now),
+       {has_unneeded_task_index}
+
+-- fragment: has_unneeded_task_index
+false
 
 -- fragment: schedule_columns
 task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed, runs

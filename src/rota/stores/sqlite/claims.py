@@ -38,6 +38,8 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     find, query = FIRST_QUEUED[query]
     if find == "merge_queues" and len(params["queues"]) == 1:
         find, [params["queue"]] = "first_of_queue", params["queues"]
+    elif find == "first_skipping" and _ensure_task_index(cursor):
+        find = "first_by_task"
     [[params["rowids"]]] = cursor.run(find, params)
     status = cursor.run("plain_claim_status", params) if plain_only else []
     if status and status[0][0]:
@@ -57,6 +59,14 @@ def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, An
         return params
     paused = {row[0] for row in pauses}
     return {**params, "queues": [queue for queue in params["queues"] if not is_queue_paused(queue, paused)]}
+
+
+def _ensure_task_index(cursor: Cursor) -> bool:
+    """Index the queued jobs by task if they are many, and return whether that index exists."""
+    [[exists, is_needed]] = cursor.run("task_index_status", {})
+    if is_needed and not exists:
+        cursor.run("create_task_index", {})
+    return bool(exists or is_needed)
 
 
 def _with_large_args(cursor: Cursor, found: list[Row], max_bytes: int) -> list[Row]:

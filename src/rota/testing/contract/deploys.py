@@ -57,6 +57,17 @@ class RollingDeploys:
         request = ClaimRequest(join(store), ("default",), 5, skip_tasks=SKIP)
         assert [job.id for _ in range(5) for job in store.claim(request, NOW + SECOND)] == [wanted]
 
+    def test_jobs_that_are_queued_among_many_skipped_ones_are_found_and_all_keep_their_order(self, store: Store) -> None:
+        store = having(store, "retire")
+        skipped = [new("new") for _ in range(600)]
+        put(store, *skipped)
+        request = ClaimRequest(join(store), ("default",), 5, skip_tasks=SKIP)
+        for number, due in enumerate((NOW + 1, NOW + 2, NOW - 1, NOW + 3), 1):
+            now = NOW + 6 * number * SECOND
+            wanted = queued(store, now, task="old", run_at=due)
+            assert next(filter(None, (ids(store.claim(request, now)) for _ in skipped))) == [wanted]
+        assert ids(claim(store, request.worker, 3)) == [each.id for each in skipped[:3]]
+
     def test_an_unregistered_worker_claims_nothing_when_it_skips(self, store: Store) -> None:
         store = having(store, "retire")
         worker, id = join(store), queued(store)

@@ -23,21 +23,24 @@ concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (whe
 -- name: survey
 -- The statement's snapshot, the first due time of a scheduled job, the first expiry time, the first transaction of a pending
 -- link, and the ranges of queued jobs, each narrowed to its first and last job. A job counts although a claim has locked it,
--- because that claim may be rolled back. The last column has the ranges of held jobs.
+-- because that claim may be rolled back. The last column has the ranges of held jobs. The tasks in `skip` are left out.
 select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
        least(({first_link}), {next_xid})::text, (
     select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
     from ({ranges}) as r
-    cross join lateral (select due, id from rota_jobs where {in_range} order by due, id limit 1) as head
+    cross join lateral (select due, id from rota_jobs where {in_range} and {is_surveyed} order by due, id limit 1) as head
     cross join lateral (
         select due
         from rota_jobs
         where queue = r.queue and state = 'queued' and worker is null and priority = r.priority
-          and due >= head.due and due <= r.last
+          and due >= head.due and due <= r.last and {is_surveyed}
         order by due desc
         limit 1
     ) as tail
 ), ({held_survey})
+
+-- fragment: is_surveyed
+task <> all(array(select jsonb_array_elements_text((:skip)::jsonb -> r.queue)))
 
 -- fragment: ranges
 -- A range for each priority of a queue that has jobs, up to `limit` ranges. They are found with a skip scan of the index.

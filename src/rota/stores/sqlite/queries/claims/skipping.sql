@@ -1,13 +1,20 @@
 -- SQLite's claims that leave some tasks to other workers. `skip` has their names by queue.
 
+-- fragment: max_skipped
+-- With more queued jobs than this, a claim no longer steps over those that it skips.
+200
+
+-- fragment: skipped_tasks
+select s.key, t.value from json_each(:skip) as s cross join json_each(s.value) as t
+
 -- name: has_queued_skipping
--- Like `has_queued`.
+-- Like `has_queued`. A long backlog is left to the claim.
 select 1
 from json_each(:queues) as q
-where exists (
+where {has_long_backlog} or exists (
     select 1 from rota_jobs
     where queue = q.value and state = 'queued' and worker is null
-      and (queue, task) not in (select s.key, t.value from json_each(:skip) as s cross join json_each(s.value) as t)
+      and (queue, task) not in ({skipped_tasks})
 )
 limit 1
 
@@ -20,7 +27,55 @@ from (
     where j.rowid in (
         select rowid from rota_jobs
         where queue = q.value and state = 'queued' and worker is null
-          and (queue, task) not in (select s.key, t.value from json_each(:skip) as s cross join json_each(s.value) as t)
+          and (queue, task) not in ({skipped_tasks})
+        order by priority desc, due, id
+        limit :limit
+    )
+    order by j.priority desc, j.due, j.id
+    limit :limit
+)
+
+-- fragment: has_task_index
+exists (select 1 from sqlite_master where name = 'rota_jobs_ready_by_task')
+
+-- fragment: has_long_backlog
+exists (select 1 from rota_jobs where state = 'queued' and worker is null limit 1 offset {max_skipped})
+
+-- fragment: has_unneeded_task_index
+{has_task_index} and not {has_long_backlog}
+
+-- fragment: in_task_index
+-- No other query has this expression, so no other plan changes with the index.
+'' || state = 'queued' and worker is null
+
+-- name: task_index_status
+-- Whether the index by task exists, and whether a claim that skips tasks needs it.
+select {has_task_index}, {has_long_backlog}
+
+-- name: create_task_index
+-- Index the queued jobs by task. Every job would pay for a permanent index, so pruning drops it once the backlog is gone.
+create index if not exists rota_jobs_ready_by_task on rota_jobs (queue, task, priority desc, due, id) where {in_task_index}
+
+-- name: drop_task_index
+-- Drop that index.
+drop index if exists rota_jobs_ready_by_task
+
+-- name: first_by_task
+-- Like `first_skipping`, along that index. It reads one job of each skipped task.
+with recursive lane (queue, task) as (
+    select q.value, (select min(task) from rota_jobs where queue = q.value and {in_task_index}) from json_each(:queues) as q
+    union all
+    select queue, (select min(task) from rota_jobs where queue = lane.queue and task > lane.task and {in_task_index})
+    from lane
+    where task is not null
+)
+select json_group_array(job)
+from (
+    select j.rowid as job
+    from lane cross join rota_jobs as j
+    where (lane.queue, lane.task) not in ({skipped_tasks}) and j.rowid in (
+        select rowid from rota_jobs
+        where queue = lane.queue and task = lane.task and {in_task_index}
         order by priority desc, due, id
         limit :limit
     )
