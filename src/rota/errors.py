@@ -47,6 +47,9 @@ class PayloadTooLarge(ArgumentsError):
 class StoreError(RotaError):
     """A store operation was rejected or failed."""
 
+    _unrecognized = False
+    """Whether the server replied with an error that Rota does not know, and that may therefore pass."""
+
 
 class StoreUnavailable(StoreError):
     """The store is unreachable, is full, or stayed locked for too long."""

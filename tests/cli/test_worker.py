@@ -132,7 +132,7 @@ def test_ctrl_c_stops_without_a_traceback(folder: Path, url: str, app: Rota) -> 
         until((folder / "begun").exists)
         lines = stopped(process, signal.SIGINT)  # the body looks whether it should stop
     assert not any("Traceback" in line for line in lines)
-    assert any(line.endswith("send another signal to release them immediately") for line in lines)
+    assert any(line.endswith("send SIGTERM after 5 s, to release them immediately") for line in lines)
     assert running.refresh().attempt <= 1
 
 

@@ -3,6 +3,7 @@
 import asyncio
 import multiprocessing
 import signal
+import subprocess
 import sys
 import time
 from contextlib import contextmanager, suppress
@@ -79,3 +80,29 @@ def swallow(path: str) -> None:
         return "half of it"
 
     current_job().step("work", work)
+
+
+@app.task(isolated=True, max_attempts=1)
+def fail_to_clean_up(path: str) -> None:
+    try:
+        with subprocess.Popen(["sleep", "600"]), lock(path):
+            time.sleep(600)
+    finally:
+        raise OSError("the folder is busy")
+
+
+@app.task(isolated=True, max_attempts=1)
+def clean_up_for_ever(path: str) -> None:
+    try:
+        with lock(path):
+            time.sleep(600)
+    finally:
+        time.sleep(600)
+
+
+@app.task(isolated=True, max_attempts=1)
+def convert(path: str) -> None:
+    """The signal reaches this process before the worker, and its program exits with a status of its own."""
+    sys.modules["rota.execution.isolation.main"].SAME_REQUEST = 600
+    with lock(path):
+        subprocess.run(["sh", "-c", "kill $PPID; exit 255"], check=True)

@@ -33,3 +33,30 @@ def test_a_stopped_task_cleans_up_and_nothing_that_it_returns_counts(name, tmp_p
         eventually(lambda: file.exists() and file.read_text())
         job.cancel()
         assert (job.wait(60).status, file.read_text(), job.steps()) == ("cancelled", "freed", [])
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such signals")
+@pytest.mark.parametrize(
+    ("name", "grace", "warning"),
+    [("fail_to_clean_up", 30, "cleanup raised OSError: the folder is busy"), ("clean_up_for_ever", 0.1, "may be incomplete")],
+)
+@pytest.mark.slow
+def test_a_cleanup_that_does_not_complete_is_reported(name, grace, warning, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr("rota.execution.isolation.child._STOP_GRACE", grace)
+    with fresh_store(app, f"sqlite:///{tmp_path}/jobs.db"), working(app, concurrency=1):
+        job = getattr(signalled_tasks, name).enqueue(str(file := tmp_path / "state"))
+        eventually(lambda: file.exists() and file.read_text())
+        job.cancel()
+        assert job.wait(60).status == "cancelled"
+        assert warning in caplog.text
+        assert warning in str(job.logs())
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it has no such signals")
+@pytest.mark.slow
+def test_a_job_whose_program_fails_at_the_signal_of_a_shutdown_is_released(tmp_path):
+    with fresh_store(app, f"sqlite:///{tmp_path}/jobs.db"):
+        with working(app, concurrency=1):
+            job = signalled_tasks.convert.enqueue(str(file := tmp_path / "state"))
+            eventually(lambda: file.exists() and file.read_text() == "freed")
+        assert (job.refresh().status, job.attempt) == ("queued", 0)

@@ -391,6 +391,6 @@ def test_sigterm_ends_a_worker_on_a_silent_network(app: Rota, fleet: Fleet, prox
     worker.send(signal.SIGTERM)
     if moment == "second signal":
         eventually(lambda: "stopping" in worker.log)
-        worker.send(signal.SIGTERM)
+        worker.send(signal.SIGINT)
     assert worker.wait(WITHIN) == 0
     assert "Traceback" not in worker.log

@@ -86,7 +86,7 @@ def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path,
     eventually(lambda: starts(ledger) == 1)
     worker.send(signal.SIGTERM)
     eventually(lambda: "stopping" in worker.log)
-    worker.send(signal.SIGTERM)
+    worker.send(signal.SIGINT)
     assert worker.wait() == 0
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 

@@ -10,6 +10,8 @@ import pytest
 
 from rota import Rota, StoreError, StoreUnavailable, current_job
 from rota._utils.ids import new_id
+from rota.stores.shared.errors import provider_limit
+from rota.worker import Worker
 from support.fault_proxy import FaultProxy
 from support.patience import PATIENCE
 from support.redis_cluster import clustered
@@ -37,13 +39,42 @@ def test_an_error_that_ends_the_connection_is_an_outage(postgres_server):
             app.send("t")
 
 
-@pytest.mark.parametrize("text", ["max requests limit exceeded. Limit: 500000", "DB capacity quota exceeded"])
+@pytest.mark.parametrize(
+    "text", ["max requests limit exceeded. Limit: 500000", "DB capacity quota exceeded", "temporarily rate-limited"]
+)
 def test_a_providers_quota_is_an_outage(redis_server, text):
     with proxied(redis_server) as proxy, Rota(proxy.url) as app:
         app.send("t")
         proxy.links[0].reject(f"-ERR {text}\r\n".encode())
         with pytest.raises(StoreUnavailable, match="a limit of its provider"):
             app.send("t")
+
+
+def test_a_limit_on_the_size_of_a_request_is_no_outage():
+    assert provider_limit("Redis", "max request size exceeded. Limit: 1048576 bytes") is None
+
+
+def test_an_unknown_error_ends_a_starting_worker_only_in_a_burst(redis_server, caplog):
+    def reject_commands(link):  # the driver sends several at once
+        error = b"-ERR upstream is having a moment\r\n"
+        link.on_request = lambda data: link.reject(error * len(re.findall(rb"\*\d+\r\n\$", data)))
+
+    with proxied(redis_server) as proxy, Rota(proxy.url) as app:
+        job = app.task(name="t")(lambda: None).enqueue()
+        proxy.on_connect = reject_commands
+        burst, worker = Worker(app, burst=True), Worker(app)
+        try:
+            burst.start()
+            assert burst.wait(PATIENCE)
+            assert "having a moment" in burst.trouble
+            worker.start()
+            eventually(lambda: worker.trouble or re.search(r"next try .*having a moment", caplog.text))
+            assert worker.trouble is None
+            proxy.restore()
+            assert job.wait(PATIENCE).status == "succeeded"
+        finally:
+            burst.stop()
+            worker.stop()
 
 
 def test_a_finished_step_and_a_result_outlast_unknown_errors(redis_server):

@@ -164,6 +164,14 @@ def test_what_a_task_function_reports_at_a_stop_is_done(app: Rota, word: Excepti
     assert job.refresh().status is state
 
 
+def test_a_repeated_sigterm_is_a_new_request_only_after_a_while(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    with working(app) as worker:
+        for window, requests in ((600, 1), (600, 1), (0, 2)):
+            monkeypatch.setattr("rota._utils.os_signals.SAME_REQUEST", window)
+            worker._on_signal(signal.SIGTERM, None)
+            assert worker._signals == requests
+
+
 def test_stopping_twice_is_fine(app: Rota) -> None:
     worker = Worker(app)
     worker.start()

@@ -33,6 +33,8 @@ _REPEAT_INTERVAL = 0.25
 _POLL_INTERVAL = 0.1
 _TERMINATED = {code for number in (signal.SIGTERM, signal.SIGINT) for code in (-number, 128 + number)}
 _MAX_CAUSES = 10
+SAME_REQUEST = 5.0
+"""Seconds within which the SIGTERMs of one request to stop arrive."""
 
 
 def install_handler(number: int, handler: Handler) -> Any:
@@ -41,6 +43,22 @@ def install_handler(number: int, handler: Handler) -> Any:
     ours, original = _installed.get(number, (None, None))
     _installed[number] = (handler, original if previous is ours else previous)
     return previous
+
+
+class StopRequests:
+    """Tells a new request to stop from a copy of the first. A platform and a launcher such as `uv run` may each send one."""
+
+    _first_at: float | None = None
+
+    def accept(self, number: int) -> bool:
+        """Note a signal, and return whether it is a new request. A signal handler may call this."""
+        now = time.monotonic()
+        if self._first_at is None:
+            self._first_at = now
+            return True
+        if number in _unhandled:  # `unwind` repeats it, because the first had no effect
+            return True
+        return number != signal.SIGTERM or now - self._first_at >= SAME_REQUEST
 
 
 class Stop:

@@ -14,7 +14,7 @@ from celery import signals
 from celery.platforms import EX_FAILURE, EX_OK
 from celery.worker import state
 
-from rota._utils.os_signals import reset_sigterm_in_forks
+from rota._utils.os_signals import StopRequests, reset_sigterm_in_forks
 from rota.worker import Worker
 
 log = logging.getLogger("rota")
@@ -28,6 +28,7 @@ class Shutdown:
         self._worker = worker
         self._received: deque[str] = deque()
         self._previous: dict[int, Any] = {}
+        self._sigterms = StopRequests()
         self._interrupted = False
         self._requested = False
         self.is_cold = False
@@ -65,6 +66,8 @@ class Shutdown:
             self._worker.request_stop(0.0)
 
     def _handle(self, name: str) -> None:
+        if name == "SIGTERM" and not self._sigterms.accept(signal.SIGTERM):
+            return
         is_remapped = name == "SIGTERM" and os.environ.get("REMAP_SIGTERM") == "SIGQUIT"
         cold = name == "SIGQUIT" or is_remapped or (name == "SIGINT" and (self._interrupted or self.is_cold))
         self._interrupted |= name == "SIGINT"

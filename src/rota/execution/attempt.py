@@ -563,10 +563,17 @@ class Attempt:
         if self.task.at_most_once or self.ending_until or find_job_control(error) is not None:
             return False
         if self.overseer is not None or self.task.isolated:
-            until = monotonic() + (_SIGNAL_DELAY if is_terminated(error) or arrived_within(_SIGNAL_DELAY) else 0)
+            until = self._stop_expected_by(error)
             while not self.must_stop() and monotonic() < until:
                 time.sleep(0.005)
         return self.stop == SHUTDOWN
+
+    def _stop_expected_by(self, error: BaseException) -> float:
+        """Return until when to wait for a shutdown whose signal may have caused this error."""
+        return monotonic() + (_SIGNAL_DELAY if is_terminated(error) or arrived_within(_SIGNAL_DELAY) else 0)
+
+    def note_raised(self, error: BaseException) -> None:
+        """Note the exception that has left the task. An isolated process reports that of a failed cleanup."""
 
     def report_progress(self, progress: str) -> None:
         self.progress = progress

@@ -211,6 +211,7 @@ observers.append(_note_control)
 
 def _failed(attempt: Attempt, error: BaseException) -> Outcome:
     """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
+    attempt.note_raised(error)
     if (
         isinstance(end := classify_error(attempt, error), Raised)
         and not is_wait(error)

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
 from rota.codec import message_of
-from rota.errors import ConfigError, StoreSealed, StoreUnavailable
+from rota.errors import ConfigError, StoreError, StoreSealed, StoreUnavailable
 from rota.execution.limits.changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
 from rota.stores.base import Store, WorkerChannel
@@ -46,11 +46,15 @@ def join_store(
     registration: Registration,
     stopping: threading.Event,
     joining: Callable[[Store], AbstractContextManager[object]] = nullcontext,
+    *,
+    burst: bool = False,
 ) -> Joined | None:
     """Open a dedicated store and channel and register the worker, with retries. Return `None` if it is stopped first.
 
     The store is a clone, so that heartbeats never wait for jobs that use the app's store. If only one of the two can be opened,
     it is closed again: otherwise workers that start together could each hold a connection that another needs.
+
+    A known rejection is raised. An error that Rota does not know is retried, except in a `burst`.
     """
     backoff = Backoff(stopping)
     while not stopping.is_set():
@@ -72,10 +76,10 @@ def join_store(
                 if channel is not None:
                     channel.close()
                 raise
-        except StoreUnavailable as error:
+        except StoreError as error:
             if store is not None:
                 store.close()
-            if error.for_good:
+            if not _is_retried(error, burst):
                 raise
             registration.activate(registration.new_row())  # the join may have succeeded although its reply was lost
             backoff.log_and_wait("the store is unavailable", error)
@@ -133,6 +137,12 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         log.warning("a pool's thread keeps the context variables of the job that starts it: %s", INHERITANCE_REMEDY)
     for warning in _warnings(app, store, row, weights):
         log.warning("%s", warning)
+
+
+def _is_retried(error: StoreError, burst: bool) -> bool:
+    if error._unrecognized:
+        return not burst
+    return isinstance(error, StoreUnavailable) and not error.for_good
 
 
 def _begin_starts(app: App, store: Store, registration: Registration) -> None:

@@ -20,7 +20,7 @@ from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
 from rota._utils.lazy_modules import load_lazy_modules
-from rota._utils.os_signals import install_handler, noting_arrivals, reset_sigterm_in_forks, stop_signals
+from rota._utils.os_signals import StopRequests, install_handler, noting_arrivals, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
 from rota.codec import kind_and_message, message_of
@@ -196,6 +196,7 @@ class Worker(Generic[AppT]):
         self._error: BaseException | None = None
         self._exit_reason: str | None = None
         self._exit_lock = threading.Lock()
+        self._stop_requests = StopRequests()
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = primitives.wakeup()  # wakes the main thread in `run`
@@ -218,7 +219,8 @@ class Worker(Generic[AppT]):
 
         Raises errors that prevent startup, such as `SchemaMismatch`. An unavailable store is retried. The first signal starts a
         graceful shutdown; a second releases running jobs immediately, or fails those that run at most once. SIGHUP, as from a
-        closed terminal, acts the same way if it would otherwise kill the process.
+        closed terminal, acts the same way if it would otherwise kill the process. A SIGTERM within five seconds of the first
+        signal is ignored.
         """
         previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
         try:
@@ -239,8 +241,9 @@ class Worker(Generic[AppT]):
 
     def _on_signal(self, number: int, _frame: FrameType | None) -> None:
         # A handler may interrupt the main thread while it holds a lock, so only count the signal and wake the thread.
-        self._signals += 1
-        self._main_wakeup.notify()
+        if self._stop_requests.accept(number):
+            self._signals += 1
+            self._main_wakeup.notify()
 
     def _handle_signals(self) -> None:
         if self._signals > self._signals_handled and not self._ended.is_set():
@@ -288,7 +291,7 @@ class Worker(Generic[AppT]):
         """
         if not self._stopping.is_set():
             running = len(self._slots.in_flight) - self._slots.waiting
-            hint = "; send another signal to release them immediately" if self._signals else ""
+            hint = "; press Ctrl+C, or send SIGTERM after 5 s, to release them immediately" if self._signals else ""
             if hint and any(task.at_most_once for task in self.app.tasks.values()):
                 hint += " (started at-most-once jobs fail instead)"
             with suppress(Exception):  # a logging failure must not prevent the stop
@@ -428,7 +431,8 @@ class Worker(Generic[AppT]):
             return None
         if self._prestart:
             self._threads.children.prestart(self._prestart, list(self.app.tasks.values()), self._stopping)
-        if (joined := join_store(self.app, self._registration, self._stopping, self._joining)) is None:
+        joined = join_store(self.app, self._registration, self._stopping, self._joining, burst=self.burst is not None)
+        if joined is None:
             return None
         store, channel, limit_changes = joined
         self._store = store

@@ -79,6 +79,7 @@ def test_what_keeps_a_connection_from_being_made_is_distinguished(url: str, old:
         ("server does not support SSL, but SSL was required", "check sslmode"),
         ('server certificate for "a" does not match host name "b"', "check sslmode"),
         ('root certificate file "/nowhere" does not exist', "check sslmode"),
+        ("FATAL: authentication query failed: connection to database not available", "refused the connection"),
         ("FATAL: SSL required", "check sslmode"),
         ("SSL SYSCALL error: EOF detected", "cannot be reached"),
         ("SSL error: unexpected eof while reading", "cannot be reached"),

@@ -135,7 +135,7 @@ def test_a_second_signal_releases_at_once(yard: Yard, app: Rota) -> None:
     eventually(lambda: starts(yard.ledger) == 2)
     parent.send(signal.SIGTERM)
     parent.said("stopping 2 workers")
-    parent.send(signal.SIGTERM)
+    parent.send(signal.SIGINT)
     assert parent.wait() == 0
     assert [(job.refresh().status, job.attempt) for job in jobs] == [(State.QUEUED, 0)] * 2
 

@@ -208,9 +208,9 @@ def worker(
 ) -> None:
     """Start a worker that runs the app's jobs until SIGTERM or Ctrl+C.
 
-    The first signal starts a graceful shutdown: the worker stops taking jobs and waits for the running ones. A second signal
-    requeues them immediately, except that started at-most-once jobs fail. Requeued jobs do not use up an attempt. Logs go to
-    stderr, unless the app configures logging.
+    The first signal starts a graceful shutdown: the worker stops taking jobs and waits for the running ones. A second Ctrl+C,
+    or a SIGTERM at least five seconds later, requeues them immediately, except that started at-most-once jobs fail. Requeued
+    jobs do not use up an attempt. Logs go to stderr, unless the app configures logging.
 
     With --processes, --max-jobs, --max-memory, --wedged-after or --reload, this process becomes a supervisor that runs the
     workers as child processes. SIGHUP then starts a rolling restart, which loads new code.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import atexit
 import errno
 import logging
+import math
 import os
 import pickle
 import signal
@@ -28,7 +29,7 @@ from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.isolation.main import MAY_END, STOP, Interruption, JobRequest, Setting, serve
-from rota.execution.isolation.process_tree import kill_tree, members
+from rota.execution.isolation.process_tree import kill_tree, members, terminate_programs
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
 from rota.execution.outcomes import classify_error, conclude, not_started, refusal_to_begin, timed_out
@@ -53,6 +54,8 @@ _STOP_GRACE = 2.0
 """Seconds that a stopped task has for its `finally` blocks, and its process to exit."""
 _SHUTDOWN_GRACE = 0.5
 """The same at the end of a shutdown, which releases the job after one second."""
+_PROGRAMS_DELAY = 0.5
+"""Seconds that a stopped task has to end its programs in its own way before they get SIGTERM. A short grace shortens it."""
 _POLL_INTERVAL = 0.1
 """Seconds between checks for a stop request."""
 _OUT_OF_RESOURCES = (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM)
@@ -377,16 +380,27 @@ class Child:
         assert self._process.pid is not None
         self._descendants = members(self._process.pid)
         deadline, self._signalled = monotonic() + sent.grace, sent
+        # A job that may still succeed must not take the partial output of a program for its result.
+        programs_at = math.inf if sent.may_succeed else monotonic() + min(_PROGRAMS_DELAY, sent.grace / 5)
+        has_ended = False
         with suppress(EOFError, OSError):  # the process has exited
             self._pipe.send(Interruption(attempt.stop if attempt.interrupted and attempt.stop else TIMED_OUT, sent.may_succeed))
             os.kill(self._process.pid, sent.number)
             while not self._refused and monotonic() < deadline and attempt.stop != LOST:
+                if not has_ended and monotonic() >= programs_at:
+                    programs_at = math.inf
+                    terminate_programs(self._process.pid, self._descendants)  # not those that the cleanup has started
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
                     if sent.may_succeed and isinstance(outcome, Succeeded):
                         self._descendants = set()
                         return outcome
                     self._descendants |= members(self._process.pid)
                     self.request_exit()
+                    has_ended = True
+            if not (has_ended or self._refused):
+                problem = "its process was killed before the task had ended, so its cleanup may be incomplete"
+                log.warning("job %s (%s): %s", attempt.job.id, attempt.job.task, problem)
+                attempt.warn(problem)
         return None
 
     def _terminate(self, attempt: Attempt, on_start: Callable[[Attempt], object], end: End) -> Outcome:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import os
 import pickle
@@ -21,10 +22,10 @@ from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
 from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.loops import caller_loop
-from rota._utils.os_signals import TERMINATE, install_handler
-from rota.codec import failure_of
+from rota._utils.os_signals import SAME_REQUEST, TERMINATE, install_handler
+from rota.codec import failure_of, kind_and_message
 from rota.codec.remote_errors import describe_error
-from rota.errors import RotaError
+from rota.errors import LeaseLost, RotaError
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
 from rota.execution.batches.call import BatchCall
 from rota.execution.coroutines import perform_on_loop
@@ -37,6 +38,7 @@ from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
 from rota.execution.stacks import stack_of
 from rota.model import Claimed, Link, Succeeded
+from rota.model.control import Halt, JobControl
 from rota.rules.logs import LogMode
 from rota.rules.settings import StrictSteps
 from rota.tasks.resources.runtime import Runtime
@@ -44,6 +46,8 @@ from rota.tasks.task import Task
 
 if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
     from multiprocessing.connection import Connection
+
+log = logging.getLogger("rota")
 
 SendMessage = Callable[[str, str, object], None]
 """Sends a message to the worker: its kind, the job's id and a payload."""
@@ -61,7 +65,7 @@ STOP = "stop"
 
 
 class Interruption(NamedTuple):
-    """The message that announces a stop signal. One that comes without it is a service manager's, and is ignored."""
+    """The message that announces a stop signal. One that comes without it is a service manager's, and stops nothing."""
 
     reason: str
     may_succeed: bool
@@ -101,7 +105,7 @@ def _forwarded(name: str, unset: object) -> Any:
 class _ForwardingAttempt(Attempt):
     """An attempt that sends its progress and `finish_within` state to the worker before they take effect."""
 
-    __slots__ = ("_interruption", "_pid", "_pipe", "_send")
+    __slots__ = ("_interruption", "_pid", "_pipe", "_send", "signalled_at")
 
     progress = _forwarded("progress", None)
     awaited_queue = _forwarded("awaited_queue", None)
@@ -113,6 +117,8 @@ class _ForwardingAttempt(Attempt):
         self._pipe = pipe
         self._pid = os.getpid()
         self._interruption: Interruption | None = None
+        self.signalled_at = -math.inf
+        """When this process last got a stop signal that was not its worker's."""
         super().__init__(job, task, worker)
 
     def must_stop(self) -> bool:
@@ -120,6 +126,16 @@ class _ForwardingAttempt(Attempt):
         if self.ended is None and not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
         return super().must_stop()
+
+    def _stop_expected_by(self, error: BaseException) -> float:
+        # The worker must confirm the shutdown. A script that signals its own group and fails would otherwise run for ever.
+        return max(super()._stop_expected_by(error), self.signalled_at + SAME_REQUEST)
+
+    def note_raised(self, error: BaseException) -> None:
+        if self.is_terminated and isinstance(error, Exception) and not isinstance(error, Halt | JobControl | LeaseLost):
+            problem = f"its cleanup raised {kind_and_message(error)}"
+            log.warning("job %s (%s): %s", self.job.id, self.job.task, problem, exc_info=error)
+            self.warn(problem, failure_of(error).trace)
 
     def accept_interruption(self) -> bool:
         """Read the worker's messages, and return whether they announce a signal. Only a signal handler calls this."""
@@ -229,7 +245,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
 
     global given
     for number in {signal.SIGINT, TERMINATE}:
-        install_handler(number, _ignore_signal)
+        install_handler(number, _note_signal)
     raise_on_stop(signal.SIGTERM, Terminated)
     lead_tree()
     task_loader.process_index = index
@@ -269,12 +285,14 @@ def raise_on_stop(number: int, error: type[BaseException]) -> None:
     install_handler(number, partial(_on_stop_signal, error))
 
 
-def _on_stop_signal(error: type[BaseException], _number: int, frame: FrameType | None) -> None:
+def _on_stop_signal(error: type[BaseException], number: int, frame: FrameType | None) -> None:
     if (attempt := _running) is not None and attempt.accept_interruption():
         if not attempt.task.is_coroutine:
             raise_from_handler(error, frame)
         elif attempt.cancel is not None:
             attempt.cancel()
+    elif number == signal.SIGTERM:
+        _note_signal(number, frame)
 
 
 def relay(payload: object) -> bool:
@@ -374,8 +392,10 @@ def _perform(
     context.run(stack.close)
 
 
-def _ignore_signal(_number: int, _frame: FrameType | None) -> None:
-    """Ignore a signal that a service manager sends to every process. The worker decides when a job stops.
+def _note_signal(_number: int, _frame: FrameType | None) -> None:
+    """Note a signal that a service manager sends to every process. The worker decides when a job stops.
 
     This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
     """
+    if (attempt := _running) is not None:
+        attempt.signalled_at = monotonic()

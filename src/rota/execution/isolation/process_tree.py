@@ -30,6 +30,13 @@ def kill_tree(pid: int, known: Collection[int] = ()) -> None:
                 os.kill(target, signal.SIGKILL)
 
 
+def terminate_programs(pid: int, known: Collection[int]) -> None:
+    """Send SIGTERM to these `members` of the tree that `pid` leads, or to its group on a system that cannot list them."""
+    for target in set(known) - {pid} if known else {-pid}:
+        with suppress(OSError):  # it has exited, or belongs to another user
+            os.kill(target, signal.SIGTERM)
+
+
 def lead_tree() -> None:
     """Make this process, started by `multiprocessing`, the root of a tree that is killed if its parent dies.
 

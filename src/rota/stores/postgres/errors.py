@@ -8,6 +8,7 @@ import psycopg
 from msgspec import Struct
 
 from rota.errors import SchemaMismatch, StoreError, StoreUnavailable
+from rota.stores.shared.errors import provider_limit, unrecognized
 from rota.stores.shared.transfer_lock import parse_error
 
 READ_ONLY = "25006"
@@ -99,7 +100,7 @@ _CONNECT_ERRORS = (
         "this user may not connect to the database of Postgres at {location} ({detail}): grant it the CONNECT privilege",
     ),
     ErrorPattern(
-        "authentication|no password supplied|not permitted to log in|role .* does not exist|no such user",
+        "authentication failed|no password supplied|not permitted to log in|role .* does not exist|no such user",
         _LOGIN_REJECTED,
     ),
     ErrorPattern(
@@ -145,8 +146,11 @@ _CONNECT_ERRORS = (
 """Connection errors, which have no SQLSTATE.
 
 One message may hold several, for each host and with and without encryption, so these are in order of importance. An error that
-matches none is treated as an unreachable server.
+matches none is treated as an outage.
 """
+
+_SERVER_REFUSAL = re.compile(r"^connection failed: .*\b(FATAL|ERROR): ")
+"""How the driver reports an error with which the server has replied to a login."""
 
 _LIBPQ_HINT = re.compile(r"\s+Is the server running [^\n]*\?")
 """The hint that libpq adds to its error. Rota's message gives the same advice."""
@@ -225,14 +229,24 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
             return StoreUnavailable(
                 f"Postgres at {location}, or a pooler before it, closed the connection ({detail}): wait, or check its log"
             )
-        case "XX":
-            return StoreError(f"Postgres at {location} reported corruption or an internal error ({detail}): check its log")
+        case "" if _SERVER_REFUSAL.search(detail):
+            return unrecognized(
+                StoreUnavailable(f"Postgres at {location}, or a pooler before it, refused the connection: {detail}")
+            )
         case "" if isinstance(error, psycopg.OperationalError | psycopg.InterfaceError):
             return StoreUnavailable(
                 f"Postgres at {location} cannot be reached ({detail}): check that it is running and that the URL is correct"
             )
-        case _:
+        case "" | "22" | "23" | "42" | "54":  # the query or its data is at fault, and the message may quote either
             return StoreError(f"Postgres at {location} refused a query: {detail}")
+        case _ if limit := provider_limit(f"Postgres at {location}", str(error).partition("\n")[0]):
+            return limit
+        case "XX":
+            return unrecognized(
+                StoreError(f"Postgres at {location} reported corruption or an internal error ({detail}): check its log")
+            )
+        case _:
+            return unrecognized(StoreError(f"Postgres at {location} refused a query: {detail}"))
 
 
 def _ends_connection(error: psycopg.Error) -> bool:

@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.redis.script_loader import commands_at
+from rota.stores.shared.errors import provider_limit, unrecognized
 from rota.stores.shared.transfer_lock import parse_error
 
 
@@ -173,12 +174,6 @@ _KNOWN = (
         "Redis at {location} contains unexpected data ({detail}): check whether another program writes keys under this prefix",
         transient=False,
     ),
-    _known_error(
-        r"Error running script|@user_script",
-        "a script failed in Redis at {location} ({detail}): check that the server lets scripts run all commands, on any key "
-        "that begins with the prefix",
-        transient=False,
-    ),
 )
 """In order of precedence: the first match wins."""
 
@@ -268,7 +263,16 @@ def translate(error: Exception, location: str, cluster: bool = False) -> StoreEr
         return StoreUnavailable(
             f"Redis at {location} cannot be reached ({detail}): check that it is running and that the URL is correct{tls}"
         )
-    return StoreError(f"Redis at {location} refused a command: {detail}")
+    if limit := provider_limit(f"Redis at {location}", detail):
+        return limit
+    if "Error running script" in detail or "@user_script" in detail:
+        message = (
+            f"a script failed in Redis at {location} ({detail}): check that the server lets scripts run all commands, on any "
+            "key that begins with the prefix"
+        )
+    else:
+        message = f"Redis at {location} refused a command: {detail}"
+    return unrecognized(StoreError(message))
 
 
 def _command(detail: str) -> str:

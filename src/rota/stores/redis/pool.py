@@ -22,7 +22,7 @@ from rota.stores.redis.cluster import Cluster
 from rota.stores.redis.connection import Connection
 from rota.stores.redis.errors import error_code, is_name_mismatch, is_read_only, redact, translate
 from rota.stores.redis.url import Address, Node
-from rota.stores.shared.errors import ErrorTranslator
+from rota.stores.shared.errors import ErrorTranslator, unrecognized
 from rota.stores.shared.lifecycle import at_exit
 from rota.stores.shared.pool import ConnectionPool
 
@@ -93,7 +93,7 @@ class Connections:
 
     def connect(self) -> Connection:
         """Open a new connection outside the pool. The caller must close it."""
-        with self.errors:
+        with ErrorTranslator(redis.RedisError, self._translate_connect_error):
             if self.cluster is not None:
                 return self.cluster.connect(self._open)
             if self._address.path:
@@ -118,6 +118,11 @@ class Connections:
             self.close()  # the idle connections have probably gone silent too
         redact(error)
         return translate(error, self.location, self.cluster is not None)
+
+    def _translate_connect_error(self, error: redis.RedisError) -> StoreError:
+        """An unknown refusal of a connection is an outage, since no request can be at fault."""
+        translated = self.translate_error(error)
+        return unrecognized(StoreUnavailable(str(translated))) if translated._unrecognized else translated
 
     def acquire(self) -> tuple[Connection, int]:
         """Return a connection and the pool generation to pass to `release`."""

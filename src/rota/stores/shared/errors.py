@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreUnavailable
 
 E = TypeVar("E", bound=Exception)
+
+_PROVIDER_LIMIT = re.compile(r"\b(rate)?limit(s|ed|ing)?\b|\bquotas?\b|throttl|too many requests", re.IGNORECASE)
+_SIZE_LIMIT = re.compile(r"\b(request|record|key|value|message) size|too (large|big|long)", re.IGNORECASE)
 
 
 class ErrorTranslator(Generic[E]):
@@ -34,3 +38,20 @@ class ErrorTranslator(Generic[E]):
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
         if isinstance(error, self._kind):
             raise self._translate(error) from error
+
+
+def unrecognized(error: StoreError) -> StoreError:
+    """Mark an error as no known rejection, so that a starting worker tries again."""
+    error._unrecognized = True
+    return error
+
+
+def provider_limit(server: str, detail: str) -> StoreError | None:
+    """Return an outage if an unknown refusal speaks of a limit, a quota or throttling.
+
+    A limit on the size of one request is no outage: that request would be retried for ever.
+    """
+    if not _PROVIDER_LIMIT.search(detail) or _SIZE_LIMIT.search(detail):
+        return None
+    message = f"{server} has reached a limit of its provider ({detail}): wait, or raise the limit of your plan"
+    return unrecognized(StoreUnavailable(message))

@@ -9,7 +9,7 @@ from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from rota.errors import StoreUnavailable
+from rota.errors import StoreError, StoreUnavailable
 from rota.tasks.app_protocol import App
 from rota.tasks.resources.loans import lending_loop
 from rota.worker.embedded.worker import EmbeddedWorker, run_in_thread
@@ -69,7 +69,9 @@ class Lifespan:
     def _open(self) -> None:
         try:
             self._app.store.open()
-        except StoreUnavailable as error:
+        except StoreError as error:
+            if not (isinstance(error, StoreUnavailable) or error._unrecognized):
+                raise
             log.warning("the store is unavailable and will be opened on first use: %s", error)
 
     async def _serve(self, application: ASGI, scope: Message, receive: Receive, send: Send) -> None:

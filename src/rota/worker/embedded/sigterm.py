@@ -7,7 +7,7 @@ import sys
 from types import FrameType
 
 from rota._utils.loops import running_loop
-from rota._utils.os_signals import TERMINATE, acknowledge, unwind
+from rota._utils.os_signals import TERMINATE, StopRequests, acknowledge, unwind
 from rota.tasks.current_job import running_job
 
 
@@ -19,6 +19,7 @@ class SigtermHandler:
 
     def __init__(self) -> None:
         self._users = 1
+        self._requests = StopRequests()
 
     @staticmethod
     def acquire() -> SigtermHandler | None:
@@ -34,6 +35,8 @@ class SigtermHandler:
         return handler
 
     def __call__(self, number: int, _frame: FrameType | None) -> None:
+        if not self._requests.accept(number):
+            return
         if (loop := running_loop()) is not None and running_job() is not None:
             acknowledge(number)
             loop.call_soon_threadsafe(sys.exit, 128 + number)  # raised here, it would only fail the job

@@ -19,6 +19,7 @@ from msgspec import Struct
 
 from rota._utils.clock import monotonic
 from rota._utils.health import STALL_TOLERANCE, Health
+from rota._utils.os_signals import StopRequests
 from rota.model.states import WorkerRequest
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
@@ -69,6 +70,7 @@ class Supervisor:
         self._watch: Watch | None = None
         self._loaded = self._ready = self._any_joined = False
         """Whether any process has loaded the app; whether all have; whether any has joined the store."""
+        self._stop_requests = StopRequests()
         self._signals = 0
         self._reloading = False
         self._checked_at = now
@@ -360,7 +362,7 @@ class Supervisor:
     def _signalled(self, number: int) -> None:
         if number == getattr(signal, "SIGHUP", None) and (not self._terminal or has_terminal()):
             self._begin_rolling_restart()
-        else:
+        elif self._stop_requests.accept(number):
             self._stop()
 
     def _begin_rolling_restart(self) -> None:
@@ -382,7 +384,8 @@ class Supervisor:
         if self._signals == 1:
             self._notifier.stopping("waiting for running jobs")
             log.info(
-                "stopping %s; send another signal to release their jobs immediately (started at-most-once jobs fail instead)",
+                "stopping %s; press Ctrl+C, or send SIGTERM after 5 s, to release their jobs immediately "
+                "(started at-most-once jobs fail instead)",
                 _workers(len(self._children())),
             )
         for child in self._children():
