@@ -498,7 +498,7 @@ def stored_schedules():
         tasks.echo.using(queue_name="mail", key="k").save_schedule("0 8 * * *", 1, b=2)
     [saved] = app.schedules()
     assert (saved.zone, saved.job.queue, saved.job.key) == (timezone.get_default_timezone_name(), "mail", "k")
-    assert saved.inherited == ("priority", "max_attempts", "expires", "fair", "key", "key_until", "replace")
+    assert saved.inherited == ("priority", "max_attempts", "expires", "fair", "key_until", "replace")
     assert drained(tasks.echo.get_result(app.run_schedule(tasks.echo).id)).return_value == [[1], {"b": 2}]
     raises(TypeError, tasks.type_of.save_schedule, "@daily", 1, 2, 3)
     assert "omit delay" in raises(ValueError, tasks.echo.using(run_after=timedelta(hours=1)).save_schedule, "@daily")
