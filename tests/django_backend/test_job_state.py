@@ -203,6 +203,8 @@ async def parent() -> None:
     await current_job().agather("children", note.using(key=None), [("child",)])
 
 async def view():
+    with TestCase().assertRaisesRegex(django.core.exceptions.SynchronousOnlyOperation, "aenqueue"):
+        note.enqueue("lost")
     await note.aenqueue("async")
     await note.apost("line", 1, "id", args=["post"])
     await note.asave_schedule(Every(1, name="often"), "saved")
@@ -243,6 +245,19 @@ assert [app.get(reads[name].id).result() for name in "ab"] == ["a", "b"]
 assert isolated.result() == ["b", None]
 assert all("no longer exists" in app.get(each.id).row.reason for each in gone)
 assert "rota.W005" not in str(django.core.checks.run_checks())
+assert async_to_sync(note.aenqueue)("public").row.key == "public"
+
+from rota.django import task
+with django.test.override_settings(TASKS={"default": {"BACKEND": "rota.django.ImmediateBackend"}}):
+    @task
+    def switch():
+        tenant = connection.tenant
+        connection.set_schema("b")
+        return isinstance(tenant, Client) and tenant.schema_name
+
+    with schema_context("a"):
+        assert (switch.enqueue().return_value, connection.schema_name) == ("a", "a")
+    assert (switch.using(metadata={"tenant": "a"}).enqueue().return_value, connection.schema_name) == ("a", "public")
 """
 
 

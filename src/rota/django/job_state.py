@@ -22,6 +22,8 @@ _changes_session = re.compile(
     r"(?:^|;)\s*set\s+(?!local\b|transaction\b|constraints\b)|\bset_config\s*\((?![^()]*,\s*true\s*\))", re.IGNORECASE
 ).search
 _watcher: ContextVar[SessionWatcher | None] = ContextVar("rota_session_watcher", default=None)
+caller_is_known: ContextVar[bool] = ContextVar("rota_caller_is_known", default=False)
+"""Set while the connections have the caller's tenant. On an event loop, they are otherwise not those of the request."""
 
 
 @contextmanager
@@ -74,14 +76,16 @@ def active_tenants() -> Tenants:
 class CallerState:
     """The current language and time zone, and these tenants. Django shows none of them to another thread."""
 
-    def __init__(self, tenants: Tenants) -> None:
+    def __init__(self, tenants: Tenants, *, is_known: bool) -> None:
         self._tenants = tenants
+        self._is_known = is_known
         self._language = translation.get_language()
         self._zone = timezone.get_current_timezone()
 
     @contextmanager
     def applied(self) -> Iterator[None]:
         with ExitStack() as stack:
+            stack.callback(caller_is_known.reset, caller_is_known.set(self._is_known))
             if self._language != translation.get_language():
                 stack.enter_context(translation.override(self._language))
             if self._zone is not timezone.get_current_timezone():

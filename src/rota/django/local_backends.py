@@ -19,6 +19,7 @@ from rota.django.codec import shown_call
 from rota.django.exceptions import TaskCancelled
 from rota.django.framework import PACKAGE, TaskResult, TaskResultStatus, exception, unvalidated_copy
 from rota.django.task_class import RotaTask, immediate_call
+from rota.django.tenants import immediate_schema, immediate_tenant
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import Claimed
 from rota.tasks.dependencies.outputs import Output, outputs_in
@@ -49,10 +50,12 @@ class ImmediateBackend(_Immediate):  # type: ignore[misc]
         args = [_filled(value) for value in args]
         kwargs = {name: _filled(value) for name, value in kwargs.items()}
         alias = aliases.get(self.alias) or aliases.get("default")
+        schema = immediate_schema(getattr(task, "job_options", {}).get("metadata") or {})
+        function = immediate_tenant(schema)(_with_resources(task))
         with ExitStack() as stack:
             if alias is not None and alias.app._runtime.resources:
                 stack.enter_context(alias.app._runtime.inline(lambda queue: queue == task.queue_name, needs_loop=False))
-            stack.callback(immediate_call.reset, immediate_call.set((task, _with_resources(task))))
+            stack.callback(immediate_call.reset, immediate_call.set((task, function)))
             return _local(task, super().enqueue(task, args, kwargs))
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import threading
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
 from contextvars import Context
@@ -90,13 +91,13 @@ class DjangoSurroundings(Surroundings):
                     log.exception("the connections of the async hooks of job %s (%s) were not closed", job.id, job.task)
 
     def caller(self) -> Caller:
-        return CallerState(active_tenants()).applied
+        return CallerState(active_tenants(), is_known=running_loop() is None).applied
 
     async def acaller(self) -> Caller:
         tenants = active_tenants()
         if not tenants and self._app._hooks.has_enqueue and has_tenants() and _can_await_thread():
-            tenants = await sync_to_async(active_tenants)()
-        return CallerState(tenants).applied
+            return CallerState(await sync_to_async(active_tenants)(), is_known=True).applied
+        return CallerState(tenants, is_known=bool(tenants)).applied
 
     def _around_task(self, job: CurrentJob) -> Iterator[None] | AsyncIterator[None]:
         return _around_coroutine() if self._app.tasks[job.task].is_coroutine else _around_function()
@@ -160,6 +161,8 @@ async def _served(hook: Coroutine[Any, Any, Any], prepare: Callable[[], None]) -
 def _can_await_thread() -> bool:
     """Return false for a loop that runs inside a `sync_to_async` call, because it would wait for its own thread."""
     is_nested = hasattr(SyncToAsync.threadlocal, "main_event_loop") and not getattr(AsyncToSync.executors, "current", None)
+    if threading.current_thread() is threading.main_thread():  # in no pool, but it keeps the mark of a call that has ended
+        is_nested = False
     return running_loop() is not None and not is_nested
 
 

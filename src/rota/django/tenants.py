@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
 from django.apps import apps
-from django.core.exceptions import PermissionDenied
+from django.core.exceptions import PermissionDenied, SynchronousOnlyOperation
 from django.db import DatabaseError, connections
 
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import running_loop
 from rota.django.aliases import get_app, rota_aliases
+from rota.django.job_state import active_tenants, caller_is_known, has_tenants, public_tenant
 from rota.django.surroundings import surroundings_of
 from rota.errors import ConfigError
 from rota.model.control import Abandon
@@ -55,9 +56,28 @@ def refuse_tenant() -> None:
         raise PermissionDenied("The dashboard shows the jobs of all tenants: open it on the domain of the public schema.")
 
 
+def immediate_schema(metadata: Mapping[str, str]) -> str | None:
+    """Return the schema in which a worker would run this caller's job, or `None` if Rota would select none."""
+    if not has_tenants() or not is_instrumented("default"):
+        return None
+    return _callers_schema() or _schema_in(metadata)
+
+
+@contextmanager
+def immediate_tenant(schema: str | None) -> Iterator[None]:
+    """Run a task of `ImmediateBackend` in this schema, or else in the caller's. Restore the caller's afterwards."""
+    callers = active_tenants()
+    with public_tenant():
+        for alias, tenant in callers.items():
+            connections[alias].set_tenant(*tenant)
+        if schema is not None and running_loop() is None:  # Django allows no query on an event loop
+            _connection().set_tenant(_load_tenant(schema))
+        yield
+
+
 @contextmanager
 def _in_tenant(job: CurrentJob, is_hook: bool) -> Iterator[None]:
-    if schema := _schema_of(job):
+    if schema := _schema_in(job.metadata):
         try:
             _connection().set_tenant(_load_tenant(schema))
         except (Abandon, DatabaseError):
@@ -85,13 +105,20 @@ def _schema() -> str | None:
 
 
 def _callers_schema() -> str | None:
-    """An async job's tenant is set in the thread of its queries, which a blocking call on the event loop cannot ask."""
+    """The tenant of async code is set in the thread of its queries, which a blocking call on the event loop cannot ask."""
     schema = _schema()
-    if schema is None and running_loop() is not None and (job := running_job()) is not None:
-        return _schema_of(job)
-    return schema
+    if schema is not None or running_loop() is None:
+        return schema
+    if (job := running_job()) is not None:
+        return _schema_in(job.metadata)
+    if not caller_is_known.get():
+        raise SynchronousOnlyOperation(
+            "This call cannot see its tenant from an event loop: await the async method, such as aenqueue, or use "
+            "sync_to_async. Start a coroutine with async_to_sync, not with asyncio.run."
+        )
+    return None
 
 
-def _schema_of(job: CurrentJob) -> str | None:
-    schema = job.metadata.get(TENANT)
+def _schema_in(metadata: Mapping[str, str]) -> str | None:
+    schema = metadata.get(TENANT)
     return None if schema == _utils.get_public_schema_name() else schema
