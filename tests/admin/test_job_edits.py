@@ -62,7 +62,7 @@ def test_a_running_job_cannot_be_edited(app: Rota) -> None:
 def test_a_finished_job_cannot_be_edited(app: Rota) -> None:
     job = app.send("t")
     job.cancel()
-    with pytest.raises(MoveRefused, match=rf"^job {job.id} is cancelled, so it cannot be edited: retry it first"):
+    with pytest.raises(MoveRefused, match=rf"^job {job.id} is cancelled, so it cannot be edited: pause its queue, retry"):
         app.edit(job.id, priority=1)
 
 

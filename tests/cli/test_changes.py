@@ -154,7 +154,7 @@ def test_an_edit_that_lacks_something_reports_with_which_options_of_its_own(shop
 def test_a_job_that_is_finished_or_unknown_is_not_edited(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "edit", shop.greeted.id, shop.waiting.id, NOWHERE, "--priority", "1")
     assert result.exit_code == 1
-    assert "is succeeded, so it cannot be edited: retry it first" in result.stderr
+    assert "is succeeded, so it cannot be edited: pause its queue, retry" in result.stderr
     assert "there is no such job" in result.stderr
     assert shop.waiting.refresh().priority == 1
 

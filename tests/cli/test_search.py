@@ -6,6 +6,7 @@ import importlib
 import json
 import logging
 from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from shutil import copyfile
 
@@ -117,3 +118,38 @@ def test_a_fairness_key_from_a_secret_argument_is_hidden(tmp_path, monkeypatch):
         job = app.tasks["keyed.call"].enqueue("hunter2")
         shown = CliRunner().invoke(rota_command, ["jobs", "show", job.id, "--app", "keyed:app"]).output
     assert ("fair" in shown, "hunter2" in shown) == (True, False)
+
+
+def test_a_search_skips_the_fields_that_rota_stores_for_itself(app: Rota) -> None:
+    metadata = {"sentry-baggage": "environment=production", "X-B3-Sampled": "production", "plan": "gold"}
+    job = app.named("deploy").using(metadata=metadata, timeout=77).enqueue("staging")
+    for hidden in ("production", "sentry", "timeout", "77", "metadata", "*"):
+        assert app.jobs(search=hidden) == [], hidden
+    assert [each.id for each in app.jobs(search="plan=gold staging")] == [job.id]
+
+
+def test_jobs_are_selected_by_when_they_failed(app: Rota) -> None:
+    now = datetime.now(UTC)
+    with Rota(app.url, clock=lambda: now - timedelta(days=90)) as earlier:
+        charge = earlier.task(name="charge", retry=timedelta(days=200))(lambda: 1 / 0)
+        old = [charge.using(max_attempts=attempts).enqueue().id for attempts in (1, 2)]
+        new = [charge.using(max_attempts=attempts, delay="1d").enqueue().id for attempts in (1, 2)]
+        earlier.drain()
+    app.task(name="charge", retry="1d")(lambda: 1 / 0)
+    app.drain()
+    assert [job.id for job in app.jobs(failed_before=now - timedelta(days=1))] == old[::-1]
+    for selection in ("--status=failed", "--failing"):
+        assert "oldest job was enqueued 90d ago" in run(app, "jobs", "retry", selection, input="n\n").output
+    assert run(app, "jobs", "retry", "--task=charge", "--failed-since=", "--yes").exit_code == 2
+    assert "no matching jobs" in run(app, "jobs", "retry", "--task=charge", "--failed-since=0s", "--yes").output
+    run(app, "jobs", "retry", "--failed-since=2h", "--yes")
+    assert [job.id for job in app.jobs(status="queued")] == new[::-1]
+
+
+def test_scheduled_jobs_are_paged_from_the_one_that_runs_next(app: Rota) -> None:
+    second, first, third = (app.named("remind").using(delay=delay).enqueue() for delay in ("2d", "1d", "3d"))
+    page = json.loads(run(app, "jobs", "--next-first", "--limit=1", "--json").output)
+    assert [job["id"] for job in page["jobs"]] == [first.id]
+    first.delete()
+    page = json.loads(run(app, "jobs", "--next-first", "--before", page["next"], "--json").output)
+    assert [job["id"] for job in page["jobs"]] == [second.id, third.id]

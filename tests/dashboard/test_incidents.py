@@ -5,6 +5,7 @@ from __future__ import annotations
 import socket
 import sqlite3
 from contextlib import closing
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -237,3 +238,33 @@ def test_a_failed_job_with_text_for_its_times_is_listed(tmp_path: Path) -> None:
         for path in (*PAGES, f"/jobs/{job.id}"):
             assert client_of(app).get(path).status_code == 200, path
         assert "receipt" in text(client_of(app).get("/failures"))
+
+
+def test_the_retry_beside_a_problem_spares_earlier_failures(app: Rota, store_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    then = datetime.now(UTC) - timedelta(days=90)
+    with Rota(store_url, clock=lambda: then) as earlier:
+        broken = [True]
+        old = flaky(earlier, "charge", broken, retry=False).enqueue(0)
+        earlier.drain()
+        broken.clear()
+        then += timedelta(days=89)
+        earlier.send("charge", 0)
+        earlier.drain()
+    charge = flaky(app, "charge", [True], retry="1d")
+    new = [charge.using(max_attempts=attempts).enqueue(1) for attempts in (1, 2)]
+    app.drain()
+    client = client_of(app)
+    monkeypatch.setattr("rota.dashboard.views.bulk._SAMPLED", 1)
+    for state in ("failed", "failing"):
+        assert "oldest job was enqueued 90" in text(client.get(f"/jobs/change?action=retry&scope=all&state={state}"))
+    assert listed(follow(client, client.get("/"), "2 jobs")) == [new[1].id, new[0].id]
+    submit(client, follow(client, client.get("/"), "Retry"))
+    assert states(app.get(old.id), *new) == ["failed", "queued", "queued"]
+
+
+def test_scheduled_jobs_are_listed_from_the_one_that_runs_next(memory: Rota) -> None:
+    jobs = {days: memory.named("remind").using(delay=f"{days}d").enqueue().id for days in (*range(2, 53), 1)}
+    client = client_of(memory)
+    first = follow(client, client.get("/jobs?state=scheduled"), "Next first")
+    assert listed(first) + listed(follow(client, first, "Later")) == [jobs[days] for days in sorted(jobs)]
+    assert client.get("/jobs?state=scheduled&order=next&before=x").status_code == 400

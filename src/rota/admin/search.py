@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
@@ -98,12 +99,16 @@ class Search(Struct, frozen=True):
     """Only jobs that this user enqueued over HTTP under a restricted grant. The name is percent-encoded."""
     error_group: str | None = None
     """Only the failed and retrying jobs of the `FailureGroup` with this `id`."""
+    failed_since: Micros | None = None
+    """Only failed and retrying jobs that last failed at this time or later."""
+    failed_before: Micros | None = None
+    """Only failed and retrying jobs that last failed before this time."""
 
     def __post_init__(self) -> None:
         where(self.states, self.queue, self.task, self.key)
         if self.worker is not None:
             check_name("worker", self.worker)
-        for name in ("since", "until"):
+        for name in ("since", "until", "failed_since", "failed_before"):
             if (value := getattr(self, name)) is not None and (isinstance(value, bool) or not isinstance(value, int)):
                 raise ConfigError(f"{name}={brief(value)}: pass a time in microseconds since the epoch")
         for name in ("error", "error_type", "text", "query", "fair", "error_group"):
@@ -119,6 +124,8 @@ class Search(Struct, frozen=True):
         parse_query(self.query or "")
         if self.since is not None and self.until is not None and self.since > self.until:
             raise ConfigError("the time range ends before it begins: pass a `since` that is earlier than `until`")
+        if self.failed_since is not None and self.failed_before is not None and self.failed_since > self.failed_before:
+            raise ConfigError("the time range ends before it begins: 'failed since' must be earlier than 'failed before'")
 
     @property
     def filter(self) -> Filter:
@@ -132,7 +139,12 @@ class Search(Struct, frozen=True):
     @property
     def by_failure(self) -> bool:
         """Whether only jobs whose last attempt failed match."""
-        return self.failing or self.error_group is not None
+        return self.failing or self.error_group is not None or self.by_failure_time
+
+    @property
+    def by_failure_time(self) -> bool:
+        """Whether it matters when a job failed."""
+        return self.failed_since is not None or self.failed_before is not None
 
     @property
     def by_signal(self) -> bool:
@@ -155,7 +167,9 @@ class SearchPage(Struct, frozen=True):
     @property
     def reached(self) -> Micros | None:
         """When the last examined job was enqueued, according to its id. `None` if the search is complete."""
-        return None if self.before is None else int(self.before[:8] + self.before[9:13], 16) * 1000
+        if self.before is None or not is_id(self.before):  # `search_scheduled` does not follow the ids
+            return None
+        return int(self.before[:8] + self.before[9:13], 16) * 1000
 
 
 class MatchCount(Struct, frozen=True):
@@ -170,6 +184,8 @@ class MatchCount(Struct, frozen=True):
     """The store's time before counting. Pass it to `change_matching`, so that later jobs are spared."""
     sample: Sequence[JobRow] = ()
     """The first 500 jobs that were counted, unless the number came from counters."""
+    oldest: Micros | None = None
+    """When the oldest of the jobs was enqueued, unless the number came from counters."""
 
 
 def args_contain(job: JobRow, text: str) -> bool:
@@ -244,7 +260,8 @@ def count_jobs(
         return MatchCount(jobs, 0, None, began)
     scan = _Scan(store, search, before, match_args, now, redactor)
     found = list(scan.matches(first_batch=_BATCH))
-    return MatchCount(len(found), scan.scanned, scan.before, began, found[:_BATCH])
+    oldest = min((job.created_at for job in found), default=None)
+    return MatchCount(len(found), scan.scanned, scan.before, began, found[:_BATCH], oldest)
 
 
 def count_by_state(
@@ -276,6 +293,56 @@ def all_matches(
         yield from scan.matches(first_batch=_BATCH)
         if (before := scan.before) is None:
             return
+
+
+def oldest_enqueued(store: Store, search: Search) -> Micros | None:
+    """Return when the oldest job with the search's state, queue, task and key was enqueued."""
+    if search.key is None and implements(store, "scan_from"):
+        scan = extended(store).scan_from(search.filter, None, oldest_first=True)
+        return next((job.created_at for id, passes in scan if passes for job in store.get([id])), None)
+    return min((job.created_at for job in all_matches(store, search)), default=None)
+
+
+def search_scheduled(
+    store: Store,
+    search: Search,
+    *,
+    limit: int,
+    before: str | None = None,
+    now: Micros | None = None,
+    redactor: Redactor | None = None,
+) -> SearchPage:
+    """Like `search_jobs`, for the scheduled jobs that match, beginning with the one that runs next.
+
+    A page's `before` has a due time beside the id, so it stays valid after that job has run. A job's id alone works too.
+    """
+    selector = _Scan(store, search, None, args_contain, now, redactor)
+    candidates = extended(store).scan_scheduled(search.filter, _due_and_id(store, before) if before else None)
+    jobs: list[JobRow] = []
+    scanned = loaded = 0
+    while batch := list(islice(candidates, _BATCH)):
+        wanted = [id for _, id, passes in batch if passes]
+        found = {row.id: row for row in selector.among(wanted) if row.state is State.SCHEDULED}
+        for due, id, _ in batch:
+            if len(jobs) == limit:
+                return SearchPage(jobs, scanned, before)
+            if id in found:
+                jobs.append(found[id])
+            scanned += 1
+            before = f"{due}_{id}"
+        loaded += len(wanted)
+        if scanned >= MAX_SCANNED or loaded >= MAX_LOADED:
+            return SearchPage(jobs, scanned, before, truncated=len(jobs) < limit)
+    return SearchPage(jobs, scanned, None)
+
+
+def _due_and_id(store: Store, before: str) -> tuple[Micros, str]:
+    due, _, id = before.rpartition("_")
+    if is_id(id) and re.fullmatch(r"-?[0-9]{1,18}", due):
+        return int(due), id
+    if is_id(before) and (rows := store.get([before])):
+        return rows[0].due, before
+    raise ConfigError(f"before={brief(before)} is not a position among the scheduled jobs: start again from the first page")
 
 
 def filter_of(search: Search) -> Filter:
@@ -345,6 +412,14 @@ class _Scan:
             self._text += sum(len(row.args) for row in rows)
             size = min(2 * size, _BATCH)
 
+    def among(self, ids: list[str]) -> list[JobRow]:
+        """Return those of these jobs that match, for a caller that has its own order. `Search.workflow` is not tested."""
+        if self._named:
+            ids = [row.id for row in self._named if row.id in ids]
+        if self._awaiting is not None:
+            ids = [id for id in ids if id in self._awaiting]
+        return [] if self._has_secret_key() else self._select(self._load(ids))
+
     def has_more(self) -> bool:
         """Return whether any job is left to examine. It consumes one, so call it last."""
         return self._last_read != self.before or any(
@@ -367,8 +442,11 @@ class _Scan:
                 return examined, wanted, False
         return examined, wanted, True
 
+    def _has_secret_key(self) -> bool:
+        return self._search.fair is not None and isinstance(self._redactor.fair_key(self._search.fair), Hidden)
+
     def _examine(self, before: str | None) -> Iterator[_Candidate]:
-        if self._search.fair is not None and isinstance(self._redactor.fair_key(self._search.fair), Hidden):
+        if self._has_secret_key():
             return
         if (steps := self._filtered(before)) is None:
             yield from ((id, passes, 1) for id, passes in self._unfiltered(before))
@@ -447,6 +525,8 @@ class _Scan:
         types = extended(self._store).error_types(with_reason) if with_reason else {}
         if search.by_failure:
             rows = [row for row in rows if row.state is State.FAILED or is_retrying(self._store, row, types.get(row.id))]
+        if search.by_failure_time:
+            rows = self._failed_in_period(rows)
         if (group := search.error_group) is not None:
             rows = [row for row in rows if is_in_group(group, row.task, types.get(row.id, ""), row.reason or "")]
         if by_error:
@@ -470,17 +550,17 @@ class _Scan:
         """With `previews`, large arguments are loaded here, one job at a time."""
         whole, text = whole_call(self._store, row), self._search.text
         self._text += len(whole.args) - len(row.args)
-        if has_terms and not matches(self._query, whole, self._values(whole), error_type):
+        if has_terms and not matches(self._query, whole, self._redactor.searchable(whole), error_type):
             return False
         return not text or self._match_args(whole, text)
 
-    def _values(self, job: JobRow) -> list[object]:
-        """Return the redacted arguments and context, and each unnamed argument under the name of its parameter."""
-        arguments = self._redactor.arguments(job)
-        values = [arguments, self._redactor.payload(job.context)] if job.context else [arguments]
-        if isinstance(arguments, dict) and (names := self._redactor.positional_names(job.task, arguments)):
-            values += ({name: value} for name, value in zip(names, arguments["*"], strict=True))
-        return values
+    def _failed_in_period(self, rows: list[JobRow]) -> list[JobRow]:
+        since, until = self._search.failed_since, self._search.failed_before
+        times = {row.id: row.finished_at or 0 for row in rows if row.state is State.FAILED}
+        if retrying := [row.id for row in rows if row.id not in times]:
+            times |= extended(self._store).failure_times(retrying)
+        within = {id for id, at in times.items() if (since is None or at >= since) and (until is None or at < until)}
+        return [row for row in rows if row.id in within]
 
 
 def is_retrying(store: Store, job: JobRow, error_type: str | None) -> bool:

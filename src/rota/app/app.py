@@ -842,19 +842,33 @@ class Rota:
         search: str | None = None,
         failing: bool = False,
         oldest_first: bool = False,
+        failed_since: datetime | None = None,
+        failed_before: datetime | None = None,
     ) -> list[Job[Any]]:
         """List jobs, newest first. For the next page, pass the id of the last job as `before`.
 
         `search` takes what the dashboard's search box takes, such as `"order_id=4711"`, and may read every job. `failing`
-        selects the jobs whose last attempt failed: failed ones, and those that wait for a retry.
+        selects the jobs whose last attempt failed: failed ones, and those that wait for a retry. `failed_since` and
+        `failed_before` select those among them whose last failure was in that period.
 
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
         task = optional_task_name(task)
         key = key and scoped_name(self._client.tenant(), "key", key)
         rows = admin.jobs.find(self._admin_store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
-        if search is not None or failing or oldest_first:  # `find` has validated the rest
-            wanted = admin.Search(admin.jobs.where(status).states, queue, task, key, query=search, failing=failing)
+        since = None if failed_since is None else to_timestamp(failed_since, "failed_since")
+        until = None if failed_before is None else to_timestamp(failed_before, "failed_before")
+        if search is not None or failing or oldest_first or failed_since or failed_before:  # `find` has validated the rest
+            wanted = admin.Search(
+                admin.jobs.where(status).states,
+                queue,
+                task,
+                key,
+                query=search,
+                failing=failing,
+                failed_since=since,
+                failed_before=until,
+            )
             found = admin.search.all_matches(
                 self._admin_store,
                 wanted,

@@ -11,6 +11,7 @@ from typing import Any
 from markupsafe import Markup, escape
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota.admin.records import iso_timestamp
 from rota.codec.text import visible
 from rota.rules.error_groups import public_name
 from rota.stores.base.search import DETAIL_LENGTH
@@ -157,4 +158,4 @@ def _substitute(pattern: re.Pattern[str], text: str, replace: Callable[[re.Match
 FILTERS: dict[str, Callable[..., Any]] = {
     each.__name__: each
     for each in (number, plural, percent, duration, timestamp, relative, highlighted, call, quoted, shortened, sentence, anchor)
-} | {"public_name": public_name}
+} | {"public_name": public_name, "iso_timestamp": iso_timestamp}

@@ -342,6 +342,10 @@ def explicit_options(before: frozenset[str], requested: Mapping[str, object]) ->
     return (before - replaced) | new
 
 
+EDIT_FINISHED = "pause its queue, retry the job, edit it and resume the queue; without the pause, it may start unedited"
+"""The advice for an edit of a finished job."""
+
+
 def edit_of(
     queue: str | None, priority: int | None, delay: float | timedelta | str | None, run_at: datetime | str | None
 ) -> Edit:

@@ -84,6 +84,7 @@ _REFUSALS = {
     "set_key_sizes": "the store {url} does not support a size for one key of a limit: use SQLite, Postgres or Redis",
     "prune_tasks": "the store {url} does not support a retention for one task: set it on the app, or use another store",
     "scan_from": "the store {url} cannot list the oldest jobs first: list the newest first",
+    "scan_scheduled": "the store {url} cannot list jobs by their run time: list the newest first",
     "scan_text": "the store {url} cannot filter jobs by their text: use scan",
     "scan_owned": "the store {url} cannot filter jobs by their owner: use scan",
     "save_logs": "the store {url} cannot keep the logs of jobs: omit `job_logs`, or use SQLite, Postgres or Redis",
@@ -228,6 +229,9 @@ class _Replacements:
 
     def finished_counts(self) -> list[Count]:
         return [count for count in self._store.counts() if count.state in FINAL]
+
+    def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
+        return {id: last.ended_at for id in ids for last in self._store.attempts(id)[-1:]}
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         return {id: last.failure.type for id in ids for last in self._store.attempts(id)[-1:] if last.failure is not None}

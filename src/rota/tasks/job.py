@@ -19,7 +19,7 @@ from rota.errors import ConfigError, JobFailed, JobNotFound, MoveRefused, Result
 from rota.model import TRANSITIONS, AttemptRow, Changed, Edit, JobRow, Progress, State, Transition, Waiting
 from rota.model.logs import LogRow
 from rota.rules.logs import LogLine, lines_of
-from rota.rules.options import UserConnection, check_flag, edit_of
+from rota.rules.options import EDIT_FINISHED, UserConnection, check_flag, edit_of
 from rota.stores.base import WorkflowStore
 from rota.stores.base.waiter import Waiter
 from rota.tasks.current_job import attempt_of, running_job
@@ -589,9 +589,7 @@ class Job(Generic[R_co]):
         wanted = edit_of(queue, priority, delay, run_at)
         changed = self._after_change(*self._client.edit(wanted, [self.id]))
         if changed.before not in TRANSITIONS[Transition.EDIT]:
-            advice = (
-                "cancel it first, or wait for it" if changed.before is State.RUNNING else "retry it first, or enqueue another"
-            )
+            advice = "cancel it first, or wait for it" if changed.before is State.RUNNING else EDIT_FINISHED
             raise MoveRefused(f"job {self.id} is {changed.before}, so it cannot be edited: {advice}")
         return self
 

@@ -25,6 +25,7 @@ from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import effects_of
 from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
+from rota.admin.search import oldest_enqueued
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -64,6 +65,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         jobs = [job for job in previews(page.store).get(ids) if job.state in TRANSITIONS[action]]
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
+        shown["oldest"] = min((job.created_at for job in jobs), default=None)
         shown |= {"errors": groups_among(page.store, jobs), "examined_all": True, "awaiting": _awaiting(page, jobs)}
         return page.render(
             "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
@@ -73,7 +75,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     jobs = list(count.sample)
     sampled = count.before is not None or len(jobs) < count.jobs
     # Jobs beyond the sample may be in any of the states that the search allows.
-    possible = [state for state in map(State, search.states) if sampled and not search.failing]
+    possible = [state for state in map(State, search.states) if sampled and not search.by_failure]
     errors, examined_all = _errors(page, search, jobs) if sampled else (groups_among(page.store, jobs), True)
     shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
     return page.render(
@@ -82,6 +84,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         jobs=jobs[:_SHOWN],
         count=count,
         total=count.jobs,
+        oldest=count.oldest,
         found=",".join(job.id for job in jobs[:PAGE_SIZE]),
         began=_began(values) if "began" in values else count.began,
         search=search,
@@ -97,12 +100,13 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     if not (waiting or failed):
         return [], True
     rest = replace(search, states=(), queue=None, task=None, failing=False, error_type=None, error_group=None)
+    rest = replace(rest, failed_since=None)
     if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
         return groups_among(page.store, sample), False
     jobs = replace(
         page.failing, failed=page.failing.failed if failed else [], retrying=page.failing.retrying if waiting else []
     )
-    found = jobs.groups(page.store, search, counts=page.all_counts)
+    found = jobs.groups(page.store, search, since=search.failed_since, counts=page.all_counts)
     return found.groups, found.complete
 
 
@@ -118,15 +122,19 @@ def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
     jobs, scanned = forms.integer(values, "counted") or 0, forms.integer(values, "scanned") or 0
     before, ids = forms.cursor(values), forms.found_ids(values, PAGE_SIZE)
     sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
+    times = [forms.integer(values, "oldest")]
     deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
     while True:
         step = count_jobs(store, search, before=before, now=now, redactor=redactor)
         jobs, scanned, before, sample = jobs + step.jobs, scanned + step.scanned, step.before, [*sample, *step.sample]
+        times.append(step.oldest)
         if before is None or monotonic() >= deadline:
             break
     if jobs and not scanned:  # the number came from counters
         sample = search_jobs(store, search, limit=_SAMPLED, now=now).jobs
-    return MatchCount(jobs, scanned, before, step.began, sample[:_SAMPLED])
+        times = [oldest_enqueued(store, search)] if len(sample) < jobs else [job.created_at for job in sample]
+    oldest = min((time for time in times if time is not None), default=None)
+    return MatchCount(jobs, scanned, before, step.began, sample[:_SAMPLED], oldest)
 
 
 def change(page: Page) -> Response:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from functools import partial
 
 from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
@@ -13,7 +14,7 @@ from rota._utils.clock import monotonic
 from rota._utils.ids import is_id
 from rota.admin import Search, SearchPage, search_jobs
 from rota.admin.messages.signal_waits import Waits, read_waits
-from rota.admin.search import count_by_state, is_retrying
+from rota.admin.search import count_by_state, is_retrying, search_scheduled
 from rota.dashboard import forms
 from rota.dashboard.graph import progress_of
 from rota.dashboard.page import Page
@@ -37,8 +38,10 @@ _SUMMED = {"state", "queue", "task", "signal"}
 def index(page: Page) -> Response:
     values = page.request.args
     filters = forms.filters_of(values)
+    next_first = values.get("order") == "next" and filters.get("state") == State.SCHEDULED
     try:
-        search, before, problem = forms.search_of(filters), forms.cursor(values), None
+        before = (values.get("before") or None) if next_first else forms.cursor(values)
+        search, problem = forms.search_of(filters), None
     except ConfigError as error:
         search, before, problem = Search(), None, str(error)
         if filters.get("state") not in forms.STATES:  # the form has no field in which to correct it
@@ -53,7 +56,7 @@ def index(page: Page) -> Response:
     totals[forms.AWAITING_SIGNAL] = len(awaiting)
     found, oldest_first = SearchPage([], 0, None), values.get("order") == "asc"
     if problem is None and any(totals[state] for state in states):  # otherwise the search could only use up its budget
-        found = continue_search(page, search, before, oldest_first=oldest_first)
+        found = continue_search(page, search, before, oldest_first=oldest_first, next_first=next_first)
     is_first_page = before is None if "scanned" not in values else "first" in values
     shown, is_counted, began = totals if filters.keys() <= {"state", "queue", "task"} else None, True, monotonic()
     if "q" in filters and problem is None and not found.truncated:
@@ -78,6 +81,8 @@ def index(page: Page) -> Response:
         searchable=sum(count.jobs for count in page.all_counts if count.state in states),
         is_first_page=is_first_page,
         oldest_first=oldest_first,
+        next_first=next_first,
+        search=search,
         states=list(State),
         totals=shown,
         is_counted=is_counted,
@@ -111,23 +116,24 @@ def searched_id(filters: Mapping[str, str]) -> str | None:
 
 
 def continue_search(
-    page: Page, search: Search, before: str | None, *, oldest_first: bool = False, size: int = PAGE_SIZE
+    page: Page,
+    search: Search,
+    before: str | None,
+    *,
+    oldest_first: bool = False,
+    next_first: bool = False,
+    size: int = PAGE_SIZE,
 ) -> SearchPage:
     """Run the next steps of a search. The link that continues it carries what was found, so any process can take over."""
     values, redactor = page.request.args, page.site.redactor
     ids, scanned = forms.found_ids(values, size - 1), forms.integer(values, "scanned") or 0
     jobs = sorted(previews(page.store).get(ids), key=lambda job: job.id, reverse=not oldest_first) if ids else []
+    if next_first:
+        jobs.sort(key=lambda job: (job.due, job.id))
+    find = search_scheduled if next_first else partial(search_jobs, oldest_first=oldest_first)
     deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
     while True:
-        step = search_jobs(
-            previews(page.store),
-            search,
-            limit=size - len(jobs),
-            before=before,
-            now=page.app.now(),
-            redactor=redactor,
-            oldest_first=oldest_first,
-        )
+        step = find(previews(page.store), search, limit=size - len(jobs), before=before, now=page.app.now(), redactor=redactor)
         jobs, scanned, before = jobs + step.jobs, scanned + step.scanned, step.before
         if not step.truncated or monotonic() >= deadline:
             return SearchPage(jobs, scanned, before, step.truncated)

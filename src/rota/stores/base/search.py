@@ -68,6 +68,14 @@ class SearchOperations(Protocol):
         """Like `scan_text`, for the jobs whose context has this `rota.model.context_facts.OWNER`."""
         ...
 
+    def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+        """Like `scan`, for scheduled jobs in ascending order of due time and id. Each id comes after its due time."""
+        ...
+
+    def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
+        """Return when each job's last unsuccessful attempt ended, by id. Jobs without one are left out."""
+        ...
+
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         """Return the exception type of each job's last unsuccessful attempt, by id. Jobs without one are left out."""
         ...

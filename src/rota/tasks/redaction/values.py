@@ -34,7 +34,12 @@ TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
 _NOT_SHOWN = Hidden("[not shown]")
 _MAX_DEPTH = 50
-_TRACE_FIELDS = ("traceparent", "tracestate", "baggage", "sentry-trace", "sentry-baggage")
+_TRACE_FIELD = re.compile(
+    "traceparent|tracestate|baggage|sentry-trace|sentry-baggage|b3|uber-trace-id|x-amzn-trace-id|x-cloud-trace-context"
+    "|(?:x-b3|uberctx|ot-tracer|ot-baggage|x-datadog)-.*",
+    re.IGNORECASE,
+)
+"""The headers of Sentry and of OpenTelemetry's propagators, which tracing stores in a job's metadata."""
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
 _ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
@@ -113,8 +118,24 @@ class Redactor:
 
     def tags(self, job: JobRow) -> dict[str, str]:
         """Return a job's metadata without its secrets and the fields of tracing."""
-        tags = METADATA.read(job.context) or {}
-        return {name: value for name, value in tags.items() if name not in _TRACE_FIELDS and not self.is_secret(name, value)}
+        return {name: value for name, value in _own_metadata(job).items() if not self.is_secret(name, value)}
+
+    def searchable(self, job: JobRow) -> list[object]:
+        """Return a job's redacted arguments, context variables and tags, and nothing that Rota stores for itself.
+
+        Each unnamed argument also appears under the name of its parameter.
+        """
+        arguments = self.arguments(job)
+        values = [arguments]
+        if isinstance(arguments, dict):
+            arguments.pop(CELERY_ENVELOPE, None)
+            if names := self.positional_names(job.task, arguments):
+                values += ({name: value} for name, value in zip(names, arguments["*"], strict=True))
+            values.append(arguments.pop("*", []))
+        if job.context and isinstance(context := self.payload(job.context), dict):
+            values.append({name: value for name, value in context.items() if not name.startswith("rota.")})
+            values.append(self._redact(_own_metadata(job), (), 0))
+        return values
 
     def parameter_names(self) -> set[str]:
         """Return all that `positional_names` may return."""
@@ -208,6 +229,11 @@ def _marked(text: str | None, shown: Any) -> Any:
     if not isinstance(text, Cut):
         return shown
     return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown
+
+
+def _own_metadata(job: JobRow) -> dict[str, str]:
+    metadata = METADATA.read(job.context) or {}
+    return {name: value for name, value in metadata.items() if not _TRACE_FIELD.fullmatch(name)}
 
 
 def _letters(text: str) -> str:

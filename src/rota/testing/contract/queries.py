@@ -146,6 +146,20 @@ class Scanning:
         ):
             assert [id for step in scanner.scan_owned(which, "ada", before) for id in step.ids] == wanted[::-1]
 
+    def test_scheduled_jobs_are_scanned_by_due_time(self, store: Store) -> None:
+        scanner = having(store, "scan_scheduled")
+        jobs = [new(run_at=NOW + minutes * MINUTE, queue=f"q{minutes}") for minutes in (3, 1, 2, 2, 2)]
+        put(store, *jobs, new())
+        found = list(scanner.scan_scheduled(Filter(queue="q2"), None))
+        assert found == sorted((job.run_at, job.id, job.queue == "q2") for job in jobs)
+        due, id, _ = found[2]
+        store.change(Transition.DELETE, [id], NOW)
+        assert list(scanner.scan_scheduled(Filter(queue="q2"), (due, id))) == found[3:]
+
+    def test_a_failure_has_its_time(self, store: Store) -> None:
+        scanner, failed = having(store, "failure_times"), job_in(store, State.FAILED, join(store))
+        assert scanner.failure_times([failed.id, queued(store)]) == {failed.id: store.attempts(failed.id)[-1].ended_at}
+
     def test_each_task_has_a_share_of_the_failures(self, store: Store) -> None:
         scanner, worker, broken = having(store, "failures_of"), join(store), Failure("OSError", "down")
         for retrying, outcome in ((False, Failed(broken)), (True, Again(broken, wait=MINUTE))):

@@ -208,20 +208,35 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     if not jobs:
         text += "" if recent.succeeded else ", and none has succeeded since"
         return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
+    start = _period_start(jobs, health.failed, since)
     kept = [job for job in jobs if job.id not in health.pruned]
     [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
     if not kept:
         text += f": {one_line(public_name(kind)) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
         if outage:
             text += f"; this ends when it succeeds, or with rota jobs delete --status failed --task {quote(task)}"
-        return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity)
+        return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity, failed_since=start)
     sample = max((job for job in kept if job.error_type == kind), key=lambda job: job.failed_at)
     kind, message = public_name(kind), public_name(sample.error)
     error = one_line(message if message.startswith(kind) else f"{kind}: {message}")
     redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
     return Problem(
-        ProblemKind.FAILING, f"{text}: {error}", len(jobs), task=task, job=sample.id, severity=severity, redacted=redacted
+        ProblemKind.FAILING,
+        f"{text}: {error}",
+        len(jobs),
+        task=task,
+        job=sample.id,
+        severity=severity,
+        redacted=redacted,
+        failed_since=start,
     )
+
+
+def _period_start(jobs: Sequence[FailedJob], failed: Sequence[FailedJob], since: Micros) -> Micros:
+    """Extend the period after `since` back to the earliest of a problem's `jobs`, but never to another `failed` job."""
+    ids = {job.id for job in jobs}
+    earliest = min(since + 1, *(job.failed_at for job in jobs))
+    return max([earliest, *(job.failed_at + 1 for job in failed if job.id not in ids)])
 
 
 def _without_abandons(jobs: Sequence[FailedJob]) -> int:

@@ -150,6 +150,8 @@ class Problem(Struct, frozen=True, repr_omit_defaults=True):
     """What distinguishes it from other problems of its name, queue and task, such as the name of a worker."""
     redacted: str | None = None
     """`text` without the error message or key that it quotes, if it quotes one. Read `summary` instead."""
+    failed_since: Micros | None = None
+    """For `failing`: the start of its period. The task's earlier failures are not part of the problem."""
 
     @property
     def summary(self) -> str:

@@ -12,15 +12,16 @@ from functools import partial
 import click
 from msgspec.structs import replace
 
-from rota._utils.formats import plural
+from rota._utils.clock import Micros
+from rota._utils.formats import elapsed, plural
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change, enqueued_by
 from rota.admin.counts import all_counts
 from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.failures import groups_among
 from rota.admin.jobs import BATCH_SIZE, Where, dismiss_pruned, find_all
-from rota.admin.records import changed_record
-from rota.admin.search import Search, all_matches
+from rota.admin.records import changed_record, iso_timestamp
+from rota.admin.search import Search, all_matches, oldest_enqueued
 from rota.app import Rota
 from rota.cli.audit import recording
 from rota.cli.commands.jobs.failures import print_errors
@@ -72,7 +73,8 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     if counted:
         counts = _count(app, where, before)
         if (total := sum(counts.values())) and not options.yes:
-            _confirm_change(app, change, f"{plural(total)} ({format_state_counts(counts)})")
+            oldest = oldest_enqueued(previews(app.store), search)
+            _confirm_change(app, change, f"{plural(total)} ({format_state_counts(counts)})", oldest)
         rows = enqueued_by(began, find_all(app.store, where, before, [where.queue or ""]) if total else ())
     elif not options.yes:
         confirmed = _confirm_found(app, change, rows, options.searching)
@@ -159,20 +161,23 @@ def _show_errors(app: Rota, search: Search, before: str | None) -> None:
         print_errors(groups_among(app.store, rows))
 
 
-def _confirm_change(app: Rota, change: Change, jobs: str) -> None:
-    confirm(f"{change.transition.capitalize()} {jobs} in {app.store.url}{', and drop their steps' * change.fresh}?")
+def _confirm_change(app: Rota, change: Change, jobs: str, oldest: Micros | None) -> None:
+    age = "" if oldest is None else f"The oldest job was enqueued {elapsed(oldest, current_time(app))} ago. "
+    confirm(f"{age}{change.transition.capitalize()} {jobs} in {app.store.url}{', and drop their steps' * change.fresh}?")
 
 
 def _confirm_found(app: Rota, change: Change, rows: Iterator[JobRow], show: bool) -> set[str]:
     """Ask about these jobs, and return their ids. A job that begins to match during the prompt was not confirmed."""
     ids: set[str] = set()
+    oldest: Micros | None = None
     for job in rows:
         if show and len(ids) < _SHOWN:
             echo(f"{job.id}  {job.state}  {job.task}  {one_line(str(Redactor(app.tasks).arguments(job)))[:100]}", err=True)
         ids.add(job.id)
+        oldest = job.created_at if oldest is None else min(oldest, job.created_at)
     if ids:
         also = f" and {plural(len(cancelled_followers(app.store, list(ids))[1]), 'follower')}" if change.followers else ""
-        _confirm_change(app, change, plural(len(ids)) + also)
+        _confirm_change(app, change, plural(len(ids)) + also, oldest)
     return ids
 
 
@@ -180,6 +185,7 @@ def _described(search: Search) -> str:
     """Describe a search for the audit log. A fairness key may be a secret, so it is left out like the text of a search."""
     states = "awaiting-signal" if search.by_signal else ",".join(search.filter.states)
     named = {"state": states, "queue": search.queue, "task": search.task, "key": search.key, "signal": search.signal}
+    named |= {"failed_since": iso_timestamp(search.failed_since), "failed_before": iso_timestamp(search.failed_before)}
     return describe_filters(named | {"error_group": search.error_group, "q": search.query or search.fair})
 
 

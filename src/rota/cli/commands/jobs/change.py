@@ -45,7 +45,7 @@ from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
 from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
-from rota.rules.options import edit_of
+from rota.rules.options import EDIT_FINISHED, edit_of
 from rota.stores.previews import previews
 from rota.tasks.redaction.values import Redactor
 
@@ -111,7 +111,7 @@ def retry(
       rota jobs retry 9f3a61 --followers
       rota jobs retry 9f3a61 --from-step ship
       rota jobs retry 9f3a61 --set email=ada@example.org
-      rota jobs retry --failing --followers --task shop.tasks.charge
+      rota jobs retry --failed-since 2h --followers --task shop.tasks.charge
       rota jobs retry --queue mail --dry-run
       rota jobs retry --status failed --task shop.tasks.send_receipt --yes
     """
@@ -273,17 +273,20 @@ def _change(
     if ids:
         change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json)
         return
-    # Like the buttons of a row of failures, a delete of a group spares the jobs that will still be retried.
-    is_deleted_group = filters["error_group"] and change.transition is Transition.DELETE and not filters["failing"]
+    # Like the buttons of a row of failures, a delete of a group or a period spares the jobs that will still be retried.
+    is_group = filters["error_group"] or filters["failed_since"] or filters["failed_before"]
+    is_deleted_group = is_group and change.transition is Transition.DELETE and not filters["failing"]
     unsuccessful = (State.FAILED,) if is_deleted_group else (*WAITING, State.FAILED)
-    by_failure = filters["failing"] or filters["error_group"]
+    by_failure = filters["failing"] or is_group
     failing = [state for state in unsuccessful if by_failure and state in TRANSITIONS[change.transition]]
     awaiting = [State.SCHEDULED] if filters["awaiting_signal"] or filters["signal"] else []
     states = filters["status"] or failing or awaiting or _DEFAULT_STATES[change.transition]
     filters["status"] = where(states, filters["queue"], filters["task"], filters["key"]).states
-    _check_not_paged(ctx, app, search_of(filters))
+    if change.transition is Transition.EDIT and FINAL.issuperset(filters["status"]):
+        echo(f"a finished job cannot be edited: {EDIT_FINISHED}", err=True)
+    _check_not_paged(ctx, app, search_of(app, filters))
     options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json, needs_search(filters))
-    bulk_change(app, change, search_of(filters, stranded=stranded), options)
+    bulk_change(app, change, search_of(app, filters, stranded=stranded), options)
 
 
 def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
@@ -377,6 +380,6 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
     if changed.before is State.RUNNING:
         return f"is running, so it cannot be {PAST_TENSE[transition]}: cancel it first, or wait for it"
     if transition is Transition.EDIT:
-        return f"is {changed.before}, so it cannot be edited: retry it first, or enqueue another"
+        return f"is {changed.before}, so it cannot be edited: {EDIT_FINISHED}"
     why = changed.refusal or "another unfinished job has its unique key"
     return f"is {changed.before} and cannot be {PAST_TENSE[transition]}: {why}"

@@ -48,7 +48,8 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
       rota jobs failures
       rota jobs failures --task shop.tasks.charge --json
     """
-    search, app = search_of(given_filters(ctx) | {"failing": True}), open_existing_app(ctx)
+    filters, app = given_filters(ctx), open_existing_app(ctx)
+    search = search_of(app, filters | {"failing": True})
     rows = all_matches(previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks))
     groups = groups_among(app.store, rows, fold=folds(search) and not every_message)
     if as_json:

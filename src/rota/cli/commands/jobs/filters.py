@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
 from itertools import chain
 from typing import Any, TypeVar
 
 import click
 
+from rota._utils.clock import SECOND, Micros, to_timestamp
 from rota.admin.search import Search
 from rota.app import Rota
-from rota.cli.params import comma_separated
+from rota.cli.loader.options import current_time
+from rota.cli.params import comma_separated, duration, timestamp
 from rota.errors import ConfigError, JobNotFound
 from rota.model import Filter, State
 from rota.stores.base import Feature, supports
@@ -22,12 +26,13 @@ _SUFFIX_SEARCH_LIMIT = 2_000
 """Number of most recent jobs that are searched for an id suffix before all others are."""
 _ID_LENGTH = 36
 """Length of a full job id."""
+_FAILURE_TIMES = ("failed_since", "failed_before")
 _NO_FILTERS: dict[str, Any] = {
     "status": (),
-    **dict.fromkeys(("queue", "task", "key", "search", "signal", "fair", "error_group")),
+    **dict.fromkeys(("queue", "task", "key", "search", "signal", "fair", "error_group", *_FAILURE_TIMES)),
     **dict.fromkeys(("failing", "awaiting_signal"), False),
 }
-_SEARCHED = ("search", "failing", "awaiting_signal", "signal", "fair", "error_group")
+_SEARCHED = ("search", "failing", "awaiting_signal", "signal", "fair", "error_group", *_FAILURE_TIMES)
 """The filters that `Store.find` cannot test."""
 
 
@@ -54,6 +59,15 @@ def filter_options_with(queue: str) -> Callable[[F], F]:
                 click.option("--key", help="Only jobs with this unique key."),
                 click.option("--search", metavar="TEXT", help="Only jobs that match words, name=value, an id or a log line."),
                 click.option("--failing", is_flag=True, help="Only jobs that have failed or wait for a retry."),
+                click.option(
+                    "--failed-since",
+                    type=_past_time,
+                    metavar="TIME",
+                    help="Only jobs that last failed since then: 2h, or a timestamp.",
+                ),
+                click.option(
+                    "--failed-before", type=_past_time, metavar="TIME", help="Only jobs that last failed before then."
+                ),
                 click.option("--awaiting-signal", is_flag=True, help="Only jobs that wait for a signal."),
                 click.option("--signal", metavar="NAME", help="Only jobs that wait for the signal of this name."),
                 click.option("--fair", metavar="KEY", help="Only jobs with this fairness key."),
@@ -79,6 +93,21 @@ class _Statuses(click.Choice):  # type: ignore[type-arg]  # not generic in click
         return states
 
 
+@dataclass(frozen=True)
+class _Ago:
+    """A time before the store's present. Unlike a number, it counts as a given filter even if it is zero."""
+
+    length: Micros
+
+
+def _past_time(text: str) -> datetime | _Ago:
+    if "-" in text or ":" in text:
+        return timestamp(text)
+    if text.strip().isdigit():  # 20300131 is not meant as seconds
+        raise click.BadParameter(f"{text!r} has no unit: write an age such as 2h, or a time such as 2030-01-31T09:00Z")
+    return _Ago(round(duration(text) * SECOND))
+
+
 def given_filters(ctx: click.Context) -> dict[str, Any]:
     """Return this command's filters, falling back to its parent's, as in `rota jobs --queue mail retry`."""
     for each in filter(None, (ctx, ctx.parent)):
@@ -101,8 +130,13 @@ def needs_search(filters: Mapping[str, Any]) -> bool:
     return any(filters[name] not in (None, False) for name in _SEARCHED)
 
 
-def search_of(filters: Mapping[str, Any], *, stranded: bool = False) -> Search:
+def search_of(app: Rota, filters: Mapping[str, Any], *, stranded: bool = False) -> Search:
     alike = {name: filters[name] for name in _NO_FILTERS if name not in ("status", "search")}
+    for name in _FAILURE_TIMES:
+        if isinstance(time := filters[name], _Ago):
+            alike[name] = current_time(app) - time.length
+        elif time is not None:
+            alike[name] = to_timestamp(time, name)
     return Search(filters["status"], query=filters["search"], stranded=stranded, **alike)
 
 

@@ -30,7 +30,7 @@ from rota.admin.records import (
     step_record,
     waiting_record,
 )
-from rota.admin.search import all_matches
+from rota.admin.search import Search, all_matches, search_scheduled
 from rota.admin.steps.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
@@ -56,6 +56,7 @@ from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.model.legacy_causes import cancelled_by
 from rota.model.signal_waits import SignalWait
 from rota.rules.workers.prefetch import is_starting
+from rota.stores.base import Store
 from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
 from rota.tasks.redaction.values import Redactor, masked_json
@@ -96,6 +97,7 @@ _MAX_READ = 200_000
 )
 @filter_options
 @click.option("--oldest-first", is_flag=True, help="List the oldest jobs first. --before then continues with newer ones.")
+@click.option("--next-first", is_flag=True, help="List only scheduled jobs, beginning with the one that runs next.")
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of jobs.")
 @click.option("--before", metavar="ID", help="List jobs older than this one. Pass a page's last id to get the next page.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -103,7 +105,15 @@ _MAX_READ = 200_000
 @app_or_url_options
 @click.pass_context
 def jobs(
-    ctx: click.Context, /, oldest_first: bool, limit: int, before: str | None, as_json: bool, as_csv: bool, **filters: Any
+    ctx: click.Context,
+    /,
+    oldest_first: bool,
+    next_first: bool,
+    limit: int,
+    before: str | None,
+    as_json: bool,
+    as_csv: bool,
+    **filters: Any,
 ) -> None:
     """List jobs, newest first. Use a subcommand to inspect or change them.
 
@@ -119,17 +129,23 @@ def jobs(
     """
     if as_csv and (as_json or ctx.invoked_subcommand is not None):
         raise click.UsageError(f"--csv cannot be combined with {ctx.invoked_subcommand or '--json'}: omit one of them")
+    if next_first and (oldest_first or ctx.invoked_subcommand is not None):
+        raise click.UsageError(f"--next-first cannot be combined with {ctx.invoked_subcommand or '--oldest-first'}: omit one")
+    if next_first and set(filters["status"]) - {State.SCHEDULED}:
+        raise click.UsageError("--next-first lists only scheduled jobs: omit --status")
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
     store, before = app.store if as_json or as_csv else previews(app.store), before and resolve_id(app, before)
     which = where(filters["status"], filters["queue"], filters["task"], filters["key"])
-    rows = find(store, which, limit, before, {each.options.queue for each in app.tasks.values()})
-    if needs_search(filters) or oldest_first:
-        wanted, redactor = search_of(filters), Redactor(app.tasks)
+    rows = find(store, which, limit, None if next_first else before, {each.options.queue for each in app.tasks.values()})
+    if not next_first and (needs_search(filters) or oldest_first):
+        wanted, redactor = search_of(app, filters), Redactor(app.tasks)
         found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor, oldest_first=oldest_first)
         rows = list(islice(found, limit))
     next_id = rows[-1].id if len(rows) == limit else None
+    if next_first:
+        rows, next_id = _next_to_run(app, store, search_of(app, filters), limit, before)
     if as_json:
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
         return
@@ -140,7 +156,7 @@ def jobs(
             echo(f"rota: there may be more: raise --limit, or add --before {next_id}", err=True)
         return
     if not rows:
-        echo("no matching jobs" if any((*filters.values(), before)) else "no jobs")
+        echo("no matching jobs" if any((*filters.values(), before, next_first)) else "no jobs")
         return
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
@@ -148,6 +164,18 @@ def jobs(
     elif filters["search"] and before is None and screen_width() is not None:
         counts = Counter(row.state for row in rows)
         echo(styled(", ".join(f"{counts[state]:,} {state}" for state in State if counts[state]), dim=True))
+
+
+def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: str | None) -> tuple[list[JobRow], str | None]:
+    """Return a page of scheduled jobs, and the `--before` of the next page."""
+    rows: list[JobRow] = []
+    redactor = Redactor(app.tasks)
+    while True:
+        page = search_scheduled(store, search, limit=limit - len(rows), before=before, now=app.now(), redactor=redactor)
+        rows += page.jobs
+        before = page.before
+        if not page.truncated:
+            return rows, before
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:

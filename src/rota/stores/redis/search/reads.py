@@ -7,10 +7,11 @@ from collections.abc import Iterable, Iterator
 
 from msgspec import msgpack
 
+from rota._utils.clock import Micros
 from rota.model import FINAL, Filter, State
 from rota.model.queries import ScanStep, TextFilter, TextPattern
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
-from rota.stores.redis.records import canonical_id
+from rota.stores.redis.records import canonical_id, compact_id
 from rota.stores.redis.search import stats
 
 _FIRST_STEP = 200
@@ -23,6 +24,7 @@ _DENSE = 10
 """A scan of all jobs continues while at least one job in this many matches."""
 
 _scanned = msgpack.Decoder(tuple[list[str], list[str]]).decode
+_scheduled = msgpack.Decoder(list[tuple[str, str, bool]]).decode
 _text_reply = msgpack.Decoder(tuple[int, int, str | None, list[str]]).decode
 _PUNCTUATION = re.compile(r"[][^$()%.*+?-]")
 _index_page = msgpack.Decoder(tuple[list[str], str | None]).decode
@@ -64,6 +66,22 @@ def scan_text(
         if examined == taken < MAX_PER_SCRIPT:
             return
         left = left and left[examined:]
+
+
+def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+    score = id = None
+    if after is not None:
+        score, id = str(after[0]), compact_id(after[1])
+        after = int(float(score)), after[1]  # a score rounds a time that is centuries away
+    while True:
+        found = _scheduled(client.run("scan_scheduled", _argument(which, False), score, id, _FIRST_STEP))
+        for score, id, matches in found:
+            position = int(float(score)), canonical_id(id)
+            if after is None or position > after:  # the script repeats some jobs if the last one has moved
+                after = position
+                yield *position, matches
+        if len(found) < _FIRST_STEP:
+            return
 
 
 def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:

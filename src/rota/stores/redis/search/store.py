@@ -18,6 +18,7 @@ from rota.stores.redis.records import canonical_id, compact_id
 from rota.stores.redis.search import failing, find, reads, stats
 from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
 
+_failure_times = msgpack.Decoder(list[tuple[str, int]]).decode
 _error_types = msgpack.Decoder(list[tuple[str, str]]).decode
 
 _MAX_COUNTED = 10 * MAX_PER_SCRIPT
@@ -98,6 +99,14 @@ class RedisSearch(RedisFeature):
         """It examines all jobs. An index would lack those that processes of the last release enqueue or hand over."""
         member = OWNER.add(None, owner)[1:-1]
         return self.scan_text(which, TextFilter((tuple(member),), keeps_escaped=False), before)
+
+    def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+        return reads.scan_scheduled(self._ready(), which, after)
+
+    def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
+        client = self._ready()
+        replies = (client.run("failure_times", batch) for batch in batched(map(compact_id, ids)))
+        return {canonical_id(id): at for reply in replies for id, at in _failure_times(reply)}
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         client = self._ready()

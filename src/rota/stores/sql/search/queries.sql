@@ -175,6 +175,14 @@ where not :among_finished and 'cancelled' in :states and state = 'cancelled' and
 order by id
 limit :limit
 
+-- name: scan_scheduled
+-- The due times and ids of the next scheduled jobs, each with whether it has the queue and the task.
+select due, id, (:queue is null or queue = :queue) and (:task is null or task = :task)
+from rota_jobs
+where state = 'scheduled' and worker is null and due >= :run_at and (due > :run_at or id > :before)
+order by due, id
+limit :limit
+
 -- name: scan_owned
 -- The ids of an owner's newest jobs that match a filter, read from the owner indexes.
 select id from (
@@ -222,6 +230,12 @@ where id in (
     where place <= :limit
 )
 order by id desc
+
+-- name: failure_times
+-- When the last recorded attempt of each of these jobs ended.
+select job, ended_at
+from rota_attempts as a
+where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
 
 -- name: error_types
 -- The exception type of the last recorded attempt of each of these jobs.

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import zip_longest
 
-from rota._utils.clock import monotonic
+from rota._utils.clock import Micros, monotonic
 from rota.model import FINAL, Filter, State
 from rota.model.queries import ScanStep, TextFilter, TextPattern
+from rota.model.workflows import NEVER
 from rota.stores.base.dialect import Params
+from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 
 _FIRST_STEP = 500
@@ -57,6 +59,19 @@ def scan_owned(database: Database, which: Filter, owner: str, before: str | None
     params = {**_params(which, False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
     while ids := [id for (id,) in database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})]:
         yield ScanStep(ids, len(ids), before := ids[-1])
+
+
+def scan_scheduled(database: Database, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+    due, id = after or (-NEVER, _MIN_ID)
+    step = _FIRST_STEP
+    while True:
+        params = {"queue": which.queue, "task": which.task, "run_at": due, "before": id, "limit": step}
+        found = database.read("scan_scheduled", params)
+        for due, id, matches in found:
+            yield rows.number(due), id, bool(matches)
+        if len(found) < step:
+            return
+        step = min(4 * step, _MAX_STEP)
 
 
 def _params(which: Filter, attempted: bool) -> Params:

@@ -81,6 +81,12 @@ class SqlSearch(SqlFeature):
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
         return scans.scan_owned(self._database, which, owner, before)
 
+    def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+        return scans.scan_scheduled(self._database, which, after)
+
+    def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
+        return {id: rows.number(at) for id, at in self._database.read("failure_times", {"ids": list(ids)})}
+
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
         return {id: kind for id, kind in self._database.read("error_types", {"ids": list(ids)}) if kind}
 
