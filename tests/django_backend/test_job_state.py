@@ -167,7 +167,7 @@ with schema_context("b"):
     print(*(app.get(each.id).result() for each in results), tasks.query(read))
 """
 INSTRUMENTED = """
-import threading, time
+import asyncio, threading, time
 from unittest import TestCase
 from asgiref.sync import async_to_sync
 from django.test import RequestFactory
@@ -193,9 +193,11 @@ def note(label: str) -> None:
         app.delete_schedule(note, "often")
 
 note.on_success(lambda job, result: hooked.append(tasks.query(read)))
+note.on_failure(lambda job, failure: note.enqueue("alert"))  # it must not loop for a tenant that is gone
 
 async def blocking() -> None:
     note.enqueue("blocking")
+    await asyncio.to_thread(note.enqueue, "thread")
 
 @app.task
 async def parent() -> None:
@@ -238,7 +240,7 @@ def stop_when_done():
 worker = Worker(app, poll=0.05)
 threading.Thread(target=stop_when_done, daemon=True).start()
 worker.run()
-labels = "async", "post", "saved", "declared", "debounced", "lasting", "blocking", "child"
+labels = "async", "post", "saved", "declared", "debounced", "lasting", "blocking", "thread", "child"
 assert set(ran) == {(label, name) for label in labels for name in "ab"}, ran
 assert sorted(hooked) == sorted(name for _, name in ran), hooked
 assert [app.get(reads[name].id).result() for name in "ab"] == ["a", "b"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from django.apps import apps
 from django.core.exceptions import PermissionDenied, SynchronousOnlyOperation
@@ -23,6 +24,8 @@ from rota.tasks.current_job import CurrentJob, running_job
 __all__ = ["instrument"]
 
 _utils: Any = LazyModule("django_tenants.utils")
+_job_connections: WeakKeyDictionary[Any, str | None] = WeakKeyDictionary()
+"""The connections that were set up for a running job or hook, each with the job's schema if that tenant is gone."""
 
 
 def instrument() -> None:
@@ -77,14 +80,24 @@ def immediate_tenant(schema: str | None) -> Iterator[None]:
 
 @contextmanager
 def _in_tenant(job: CurrentJob, is_hook: bool) -> Iterator[None]:
+    connection = _connection()
+    missing = None
     if schema := _schema_in(job.metadata):
         try:
-            _connection().set_tenant(_load_tenant(schema))
-        except (Abandon, DatabaseError):
+            connection.set_tenant(_load_tenant(schema))
+        except (Abandon, DatabaseError) as error:
             if not is_hook:
                 raise
-            _connection().set_schema(schema, include_public=False)  # the hook may report this very failure
-    yield
+            connection.set_schema(schema, include_public=False)  # the hook may report this very failure
+            if isinstance(error, Abandon):
+                missing = schema
+    is_nested = connection in _job_connections
+    _job_connections[connection] = missing
+    try:
+        yield
+    finally:
+        if not is_nested:
+            del _job_connections[connection]
 
 
 def _load_tenant(schema: str) -> Any:
@@ -107,10 +120,16 @@ def _schema() -> str | None:
 def _callers_schema() -> str | None:
     """The tenant of async code is set in the thread of its queries, which a blocking call on the event loop cannot ask."""
     schema = _schema()
-    if schema is not None or running_loop() is None:
+    if schema is not None:
+        if _job_connections.get(_connection()) == schema:  # the job would fail too, and call the same hook
+            raise ConfigError(f'the tenant {schema!r} no longer exists: make this call inside schema_context("public")')
         return schema
+    is_on_loop = running_loop() is not None
     if (job := running_job()) is not None:
-        return _schema_in(job.metadata)
+        has_left_tenant = not is_on_loop and (_connection() in _job_connections or caller_is_known.get())
+        return None if has_left_tenant else _schema_in(job.metadata)
+    if not is_on_loop:
+        return None
     if not caller_is_known.get():
         raise SynchronousOnlyOperation(
             "This call cannot see its tenant from an event loop: await the async method, such as aenqueue, or use "
