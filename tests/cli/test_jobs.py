@@ -13,7 +13,7 @@ from rota import Rota
 JOB = {
     "id", "task", "queue", "status", "priority", "key", "attempt", "max_attempts", "args", "kwargs", "created_at", "run_at",
     "started_at", "finished_at", "took", "reason", "result", "progress", "worker", "cancelling", "held_by",
-    "expires_at", "debounce",
+    "expires_at", "debounce", "superseded_by",
     "context", "waits_for", "sequence", "halt", "fair", "version",
 }  # fmt: skip
 

@@ -71,7 +71,7 @@ def main() -> int:
     if options.pop("patient", False):
         # A worker releases a job that is 20 ms late for its reserved start, or has waited half a second for a slot.
         # A busy machine causes both. Unlike the usual tolerance, this one never grows to the error of a clock.
-        patch("rota.worker.dispatch.limits.pacer.tolerance", lambda *_: PATIENCE).start()
+        patch("rota.execution.limits.start_times.tolerance", lambda *_, **__: PATIENCE).start()
         for module in ("rules.workers.prefetch", "worker.dispatch.durations", "worker.dispatch.fetcher"):
             patch(f"rota.{module}.MAX_WAIT_SECONDS", PATIENCE).start()
     return Worker(app, **options).run()
