@@ -33,12 +33,50 @@ def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
     assert [package for package in unused if f"rota.{package}" in enqueued] == []
     assert {"rota.stores.sql", "rota.stores.sqlite", "cronsim", "hashlib", "socket", "zoneinfo"} & declared == set()
     packages = {module.rpartition(".")[0] for module in declared}
-    assert sum(module.startswith("rota.") for module in declared - packages) <= 165, "import the new modules with LazyModule"
+    assert sum(module.startswith("rota.") for module in declared - packages) <= 164, "import the new modules with LazyModule"
 
 
-def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them() -> None:
-    loaded = _imported_by("import rota, rota.worker; rota.worker.Worker(rota.Rota('memory://'))")
-    assert {"rota.admin", "rota.app.steps", "rota.execution.eager.jobs", "cronsim"} <= loaded
+WORKER = """
+import os, threading, rota, rota.worker
+from rota._utils import lazy_modules
+
+lazy_modules.LOAD_DELAY = {delay}
+app = rota.Rota("memory://")
+ran = threading.Event()
+app.task(name="t")(lambda: ran.set()).enqueue()
+
+def worker():
+    return rota.worker.Worker(app, burst=True)
+
+def wait():
+    for thread in threading.enumerate():
+        if thread.name == "rota-imports":
+            thread.join()
+
+"""
+DEFERRED = {"rota.admin", "rota.app.steps", "rota.execution.inline", "rota.execution.steps", "rota.rules.explain", "cronsim"}
+
+
+def test_a_worker_runs_its_first_job_without_the_lazy_modules() -> None:
+    loaded = _imported_by(WORKER.format(delay=3600) + "worker().run(); assert ran.is_set()")
+    assert DEFERRED & loaded == set()
+    assert sum(module.startswith("rota.") for module in loaded) <= 420, "import the new modules with LazyModule"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("delay", "code"),
+    [
+        (0, "app.task(name='wait')(wait).enqueue(); worker().run()"),
+        (3600, "worker().run(); os.fork() or os._exit(0)"),
+        (3600, "embedded = worker(); embedded.start(); embedded.stop()"),
+    ],
+    ids=["dedicated", "fork", "embedded"],
+)
+def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them(delay: int, code: str) -> None:
+    loaded = _imported_by(WORKER.format(delay=delay) + code)
+    assert DEFERRED - loaded == set()
+    assert "asyncio" not in loaded
 
 
 @pytest.mark.slow

@@ -15,13 +15,6 @@ from types import ModuleType
 
 PRELOADED = (
     *("rota.app.app", "rota.worker.worker", "rota.cli.group", "rota.cli.commands.worker"),
-    *(
-        "rota.app.messages.post",
-        "rota.app.schedules",
-        "rota.execution.eager.jobs",
-        "rota.tasks.map.run",
-        "rota.tasks.row_calls",
-    ),
     *("rota.stores.sqlite.database", "rota.stores.postgres.store", "rota.stores.redis.store"),
 )
 
@@ -85,6 +78,7 @@ def run(command: list[str]) -> None:
 if __name__ == "__main__":
     for preloaded in PRELOADED:
         import_module(preloaded)
+    import_module("rota._utils.lazy_modules").load_lazy_modules()
     gc.freeze()  # or each fork would copy every page to collect its garbage
     with socket.socket(fileno=int(sys.argv[1])) as connection:
         requested = serve(connection)

@@ -8,16 +8,26 @@ Type checkers are shown the real module:
         admin = LazyModule("rota.admin")
 
 Unlike an import inside a function, this keeps `typing.get_type_hints` working for an annotation such as `admin.Stats`, and
-lets a worker import everything at startup.
+lets a worker import everything before a deploy replaces the files.
 """
 
 from __future__ import annotations
 
+import os
+import threading
+from collections.abc import Callable
 from importlib import import_module
 from types import ModuleType
 from typing import Any
 
+from rota._utils.fork import in_every_child
+
+LOAD_DELAY = 0.5
+"""Seconds that a process gets to start its first jobs before it imports the remaining modules."""
+
 _declared: list[LazyModule] = []
+_importing = threading.RLock()
+"""Two threads that enter a package through different modules can each see the other's module half imported."""
 
 
 class LazyModule:
@@ -40,15 +50,49 @@ class LazyModule:
         return getattr(self._module or self._load(), name)
 
     def _load(self) -> ModuleType:
-        self._module = import_module(self._name)
+        if self._module is None:
+            with _importing:
+                self._module = import_module(self._name)
         return self._module
 
 
 def load_lazy_modules() -> None:
     """Import every lazy module now.
 
-    A process that runs jobs does this at startup. A deploy may replace the files later, and an import would then mix two
+    A process that runs jobs must do this early. A deploy may replace the files later, and an import would then mix two
     versions.
     """
     for module in _declared:  # an import may append to the list
         module._load()
+
+
+def load_lazy_modules_soon() -> Callable[[], None]:
+    """Import every lazy module in the background after `LOAD_DELAY`, or before a fork if that comes first.
+
+    A fork in the middle of an import would leave the child with a module that is locked for ever.
+    Return a function that ends the background thread.
+    """
+    if hasattr(os, "register_at_fork"):
+        os.register_at_fork(before=load_lazy_modules)
+    timer = threading.Timer(LOAD_DELAY, load_lazy_modules)
+    timer.name = "rota-imports"
+    timer.daemon = True
+    try:
+        timer.start()
+    except RuntimeError:  # the system's limit on threads
+        load_lazy_modules()
+
+    def stop() -> None:
+        timer.cancel()
+        if timer.is_alive():
+            timer.join()
+
+    return stop
+
+
+def _reset_lock() -> None:
+    global _importing
+    _importing = threading.RLock()
+
+
+in_every_child(_reset_lock)

@@ -8,33 +8,12 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.model import Count, State, Unfinished
-from rota.model.queries import UnfinishedCount
 from rota.rules.queues.pauses import last_resume, pause_name
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended
+from rota.stores.shared.counts import unfinished_counts as unfinished_counts
 
 DUE_STATES = frozenset({State.QUEUED, State.HELD})
-
-
-def unfinished_counts(store: Store, now: Micros | None = None) -> list[UnfinishedCount]:
-    """Count unfinished jobs by queue, task and state, with the oldest due time and the number of overdue scheduled jobs.
-
-    A waiting job counts as overdue once a worker would release or cancel it. On a store without `Feature.FAST_COUNTS` all jobs
-    are counted, and `overdue` is at most 1: only the oldest is known.
-
-    >>> from rota import Rota
-    >>> with Rota("memory://") as app:
-    ...     job = app.send("shop.greet", "Ada")
-    ...     [(count.task, count.state.value, count.jobs) for count in unfinished_counts(app.store)]
-    [('shop.greet', 'queued', 1)]
-    """
-    unsettled = {(each.queue, each.task, each.state): each for each in extended(store).unsettled_counts(now)}
-    return [
-        count
-        if (more := unsettled.get((count.queue, count.task, count.state))) is None
-        else replace(count, oldest=min(count.oldest, more.oldest), overdue=min(count.jobs, count.overdue + more.jobs))
-        for count in extended(store).unfinished_counts(now)
-    ]
 
 
 def unfinished_by_queue(store: Store, now: Micros | None = None) -> list[Unfinished]:

@@ -18,6 +18,7 @@ from rota._introspection.call_sites import CallSite
 from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
 from rota._utils.contexts import detached
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.os_signals import arrived_within, is_terminated
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
@@ -29,8 +30,6 @@ from rota.execution.limits.start_times import wait_after_resource
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
 from rota.execution.stacks import Stack, stack_of
-from rota.execution.steps import Steps
-from rota.execution.steps.legacy_resources import guess_for
 from rota.execution.success import OwnCompletion, success_within
 from rota.execution.versions import pin
 from rota.model import (
@@ -56,7 +55,12 @@ from rota.tasks.resources.work import Work
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:
+    from rota.execution.steps import legacy_resources
+    from rota.execution.steps import runner as step_runner
     from rota.stores.transactions.uncommitted import Observer
+else:
+    step_runner = LazyModule("rota.execution.steps.runner")
+    legacy_resources = LazyModule("rota.execution.steps.legacy_resources")
 
 log = logging.getLogger("rota")
 _attempts_lock = threading.Lock()
@@ -225,7 +229,7 @@ class Attempt:
         """When the task last polled for another job in `Job.wait`, from `monotonic`."""
         self.flow: object = None
         """The asyncio task or thread that calls the task function."""
-        self.step_run: Steps | None = None
+        self.step_run: step_runner.Steps | None = None
         self.resource_scope: ResourceScope | None = None
         """Its per-job resources, once it has asked for one or begun a step."""
         self.read_set: tuple[Sequence[Link], bool] | None = None
@@ -665,12 +669,12 @@ class Attempt:
         """Make every fence reject this attempt, even if a store that has lost its claim gives the worker that number again."""
         self.worker = NOBODY
 
-    def steps(self) -> Steps:
+    def steps(self) -> step_runner.Steps:
         """Return the job's steps, which are read from the store on first use."""
         self._check_not_batch("steps, signals, streams or after()")
         with _attempts_lock:
             if self.step_run is None:
-                self.step_run = Steps(self)
+                self.step_run = step_runner.Steps(self)
                 if (version := self.job.version or 1) > 1 and not self.task.client.app.eager:
                     # If a failover took the version and left the claim, the new steps would count as those of version 1.
                     self.step_run._run.read_set.add([version_link(self.job.id, version)])
@@ -687,7 +691,7 @@ class Attempt:
         with _attempts_lock:
             if self.resource_scope is None:
                 self._guard = ConflictGuard(Shield(self), EarlierConflicts(self))
-                work = Work(self, guess_for, self._before_transaction, guard=self._guard)
+                work = Work(self, legacy_resources.guess_for, self._before_transaction, guard=self._guard)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
                 if self.interrupted:
                     self.resource_scope.interrupt()

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
-from rota.execution import inline
+from rota._utils.lazy_modules import LazyModule
 from rota.tasks.events import Event
 from rota.tasks.resources.loans import run_lending_loop
+
+if TYPE_CHECKING:
+    from rota.execution import inline
+else:
+    inline = LazyModule("rota.execution.inline")
 
 T = TypeVar("T")
 

@@ -5,15 +5,16 @@ from __future__ import annotations
 import logging
 import random
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
+from rota._utils.lazy_modules import LazyModule
 from rota.codec import failure_of
 from rota.codec.remote_errors import rebuild_traceback
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
-from rota.execution.steps import Steps
 from rota.model import (
     Cancelled,
     Cause,
@@ -27,6 +28,11 @@ from rota.rules.batches import item_failure, split
 from rota.rules.limits import cooldown_limits
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide, unmatched_limit
 from rota.rules.retry.conflicts import conflict_delay
+
+if TYPE_CHECKING:
+    from rota.execution.steps import runner as step_runner
+else:
+    step_runner = LazyModule("rota.execution.steps.runner")
 
 log = logging.getLogger("rota")
 
@@ -139,7 +145,7 @@ def _warn_of_unmatched_limit(attempt: Attempt, requested: bool | str) -> None:
         log.warning("job %s is snoozed without a cooldown, because %s", job.id, unmatched_limit(requested, job.task, limits))
 
 
-def _after_saved_error(attempt: Attempt, steps: Steps, error: BaseException) -> Raised | None:
+def _after_saved_error(attempt: Attempt, steps: step_runner.Steps, error: BaseException) -> Raised | None:
     """Return the end of a run that has not got past the saved error of a step, with the way out."""
     control = find_job_control(error)
     cause: BaseException | None = control

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import Any
 
 from rota._utils.threads import call_blocking
@@ -66,6 +65,8 @@ class JobRecord:
 
 async def _raise_pending_cancellation() -> None:
     """Raise an interrupted coroutine's cancellation, unless it has handled that. It must not arrive during the commit."""
+    import asyncio  # a worker imports this module, and may have no async task
+
     await asyncio.sleep(0)
     task = asyncio.current_task()
     if task is not None and not task.cancelling():  # the interrupting thread has yet to deliver it

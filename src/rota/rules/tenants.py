@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from hashlib import sha256
+from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from rota._utils.lazy_modules import LazyModule
 from rota.model import NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.model.context_facts import METADATA
 from rota.rules.options import NAME_LIMIT, check_name
+
+if TYPE_CHECKING:
+    import hashlib
+else:
+    hashlib = LazyModule("hashlib")
 
 TENANT = "tenant"
 """The name of the tenant in a job's metadata."""
@@ -33,7 +39,7 @@ def scoped_name(tenant: str | None, kind: str, name: str) -> str:
     if tenant is None or check_name(kind, name).startswith(prefix):
         return name
     if len(prefix + name) > NAME_LIMIT:
-        return prefix + sha256(name.encode()).hexdigest()
+        return prefix + hashlib.sha256(name.encode()).hexdigest()
     return prefix + name
 
 

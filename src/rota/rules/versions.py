@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, Released, WorkerRow
 from rota.rules.options import MAX_INT32
-from rota.rules.outcomes import unknown_task_backoff
+
+if TYPE_CHECKING:
+    from rota.rules import outcomes
+else:
+    outcomes = LazyModule("rota.rules.outcomes")
 
 _MAX_LOOKS = 10
 """The number of releases from which the backoff no longer grows."""
@@ -33,7 +39,7 @@ def newer_job_outcome(job: Claimed, version: int) -> Released:
     """
     looks = min(job.looks, _MAX_LOOKS)
     reason = f"it needs version {job.version} of {job.task}, and this worker has version {version}"
-    return Released(reason, unknown_task_backoff(looks) or 0, min(looks + 1, _MAX_LOOKS))
+    return Released(reason, outcomes.unknown_task_backoff(looks) or 0, min(looks + 1, _MAX_LOOKS))
 
 
 def highest_version(queue: str, task: str, live: Iterable[WorkerRow]) -> int | None:

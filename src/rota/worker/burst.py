@@ -6,10 +6,10 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 
 from rota._utils.clock import Micros, monotonic
-from rota.admin.counts import unfinished_counts
 from rota.model import Promoted, State
 from rota.rules.queues.pauses import is_queue_paused
 from rota.stores.base import Store
+from rota.stores.shared.counts import unfinished_counts
 
 log = logging.getLogger("rota")
 

@@ -8,13 +8,13 @@ from contextlib import suppress
 from typing import Any
 
 from rota._utils.clock import Micros, monotonic
-from rota.admin import retention
 from rota.codec import message_of
 from rota.errors import RotaError, SchemaMismatch, StoreSealed, StoreUnavailable
 from rota.model import State
 from rota.model.states import Fault
 from rota.rules import retention as pruning
 from rota.stores.base import Store
+from rota.stores.shared.pruning import prune
 from rota.tasks.declaration.stored import settle_retentions
 from rota.tasks.task import Task
 from rota.worker import primitives
@@ -99,7 +99,7 @@ class Pruner:
         began = monotonic()
         own = settle_retentions(self._store, self._tasks, self._now())
         ages = pruning.with_own_states(pruning.retention(self._ages), own.values())
-        deleted = retention.prune(self._store, ages, self._batch, self._now(), own)
+        deleted = prune(self._store, ages, self._batch, self._now(), own)
         took = monotonic() - began
         if sum(deleted.values()) < self._batch:
             self._has_pruned = True

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from contextvars import copy_context
-from typing import Any, assert_never, cast
+from typing import TYPE_CHECKING, Any, assert_never, cast
 
 from rota._utils.contexts import own_copies
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.failures import reporting
 from rota.errors import StoreError
 from rota.execution.attempt import Attempt
 from rota.execution.attempt_error import NO_ERROR
 from rota.execution.hooks.before import HookLoop, call_with_shared_context, handle_hook_error
 from rota.execution.logs.saver import save_late_warning
-from rota.execution.steps.legacy_resources import guess_for
 from rota.model import Again, Cancelled, Claimed, Failed, JobRow, Lost, Outcome, Released, Snoozed, State, Succeeded
 from rota.model.workers import claimed_from
 from rota.stores.base import Store, WorkflowStore
@@ -25,6 +25,11 @@ from rota.tasks.hooks.surroundings import RunOnLoop
 from rota.tasks.resources.resource import as_context_manager
 from rota.tasks.resources.scope import ResourceScope
 from rota.tasks.resources.work import Owner, Work
+
+if TYPE_CHECKING:
+    from rota.execution.steps import legacy_resources
+else:
+    legacy_resources = LazyModule("rota.execution.steps.legacy_resources")
 
 RestoreContext = Callable[[str], None] | None
 """Sets a job's propagated context variables; `None` if the app declares none."""
@@ -151,7 +156,7 @@ async def _with_resources(job: CurrentJob, hook: Coroutine[Any, Any, object]) ->
 
 
 def _scope(job: CurrentJob, *, blocking: bool) -> ResourceScope:
-    return ResourceScope(Work(cast(Owner, attempt_of(job)), guess_for), blocking=blocking)
+    return ResourceScope(Work(cast(Owner, attempt_of(job)), legacy_resources.guess_for), blocking=blocking)
 
 
 class _LostAttempt:

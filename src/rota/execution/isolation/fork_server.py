@@ -17,6 +17,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
+from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.wakeup import ready
 from rota.execution.isolation.inheritance import Inheritance, flush_streams
 
@@ -34,6 +35,7 @@ class ForkServer:
 
     def __init__(self, prepare: Callable[[], object] = lambda: None) -> None:
         """`prepare` is called once in the server."""
+        load_lazy_modules()
         self._socket, theirs = socket.socketpair()
         self._lock = threading.Lock()
         flush_streams()  # otherwise every process would print what is buffered

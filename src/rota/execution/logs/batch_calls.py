@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from msgspec.structs import replace
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.pending import readable_payload
 from rota.execution.logs.capture import AttemptLog
 from rota.model import Claimed, Failed, Outcome, Snoozed, State, Succeeded
@@ -14,9 +15,14 @@ from rota.model.calls import CallRecord
 from rota.model.logs import LogRow
 from rota.rules.logs import Entry, encode_entries, keeps_log, last_entries, record_entry
 from rota.rules.outcomes import is_retained
-from rota.tasks.redaction.logs import masked, occurring, secrets_in
-from rota.tasks.redaction.values import Redactor
 from rota.tasks.task import Task
+
+if TYPE_CHECKING:
+    from rota.tasks.redaction import logs as log_redaction
+    from rota.tasks.redaction import values as redaction
+else:
+    redaction = LazyModule("rota.tasks.redaction.values")
+    log_redaction = LazyModule("rota.tasks.redaction.logs")
 
 _COPY_BYTES = 2_000_000
 """How much of a call's log is copied to its items, all together."""
@@ -86,15 +92,17 @@ class CallLog:
         """Hide the secrets of all items now: a reader cannot know those of an item that has been deleted or edited."""
         if not entries:
             return entries
-        redactor = Redactor({first.task.name: first.task})
+        redactor = redaction.Redactor({first.task.name: first.task})
         if self._secrets is None:
             jobs = [each.job for each in (first, *self._others)]
             values = [(readable_payload(job.args), redactor.arguments(job)) for job in jobs]
             values += [(text, redactor.payload(text)) for text in {job.context for job in jobs} if text]
-            self._secrets = secrets_in(values)
+            self._secrets = log_redaction.secrets_in(values)
         texts = [entry[4] for entry in entries]
-        secrets = occurring(self._secrets | secrets_in((text, redactor.payload(text)) for text in results), texts)
-        return [(*entry[:4], text) for entry, text in zip(entries, masked(texts, secrets), strict=True)]
+        secrets = log_redaction.occurring(
+            self._secrets | log_redaction.secrets_in((text, redactor.payload(text)) for text in results), texts
+        )
+        return [(*entry[:4], text) for entry, text in zip(entries, log_redaction.masked(texts, secrets), strict=True)]
 
 
 def _data(record: CallRecord, entries: Sequence[Entry] = ()) -> str:

@@ -10,11 +10,14 @@ from collections.abc import Collection, Mapping
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.log_records import extra_names, plain
 from rota._utils.text import safe_repr
 
 if TYPE_CHECKING:
-    from rota.tasks.redaction.values import Redactor
+    from rota.tasks.redaction import values as redaction
+else:
+    redaction = LazyModule("rota.tasks.redaction.values")
 
 _OWN_FIELDS = ("rota", "celery")
 """The loggers whose `extra` repeats their message."""
@@ -66,7 +69,5 @@ def _joined(message: str, fields: Mapping[str, object], trace: str | None, stack
 
 
 @cache
-def _redactor() -> Redactor:
-    from rota.tasks.redaction.values import Redactor  # most workers keep no logs
-
-    return Redactor()
+def _redactor() -> redaction.Redactor:
+    return redaction.Redactor()

@@ -30,14 +30,15 @@ from rota.rules.steps.names import (
     split_name,
 )
 from rota.stores.base import ExtendedStore, WorkflowStore
-from rota.stores.previews import whole_result
 
 if TYPE_CHECKING:
     from rota.codec.steps import arguments as step_arguments
     from rota.codec.steps import errors as step_errors
     from rota.rules.explain import waits
     from rota.rules.steps import attempts as step_attempts
+    from rota.stores import previews
 else:
+    previews = LazyModule("rota.stores.previews")
     step_arguments = LazyModule("rota.codec.steps.arguments")
     step_errors = LazyModule("rota.codec.steps.errors")
     step_attempts = LazyModule("rota.rules.steps.attempts")
@@ -139,7 +140,7 @@ def step_links(store: WorkflowStore, job: str) -> tuple[list[Link], set[str]]:
 
 def describe(store: WorkflowStore, step: Link, cancelled: Container[str] = ()) -> SavedStep:
     name, tag = split_name(step.name)
-    text = whole_result(store, step) if tag in (ERROR, SKIPPED, ATTEMPT) else None
+    text = previews.whole_result(store, step) if tag in (ERROR, SKIPPED, ATTEMPT) else None
     if tag == ATTEMPT:
         if text is None:
             return SavedStep(name, "attempt", error="forgotten meanwhile", attempt="?")
@@ -156,7 +157,7 @@ def describe(store: WorkflowStore, step: Link, cancelled: Container[str] = ()) -
         kind: Kind = "message" if waits.is_for_message(step) else "signal"
         names: list[str] = []
         if waits.is_any(step):
-            step = replace(step, result=whole_result(store, step))
+            step = replace(step, result=previews.whole_result(store, step))
             kind, names = "any", waits.awaited_names(step)
         error, is_cancelled = "timed out" if timed_out else None, signal is None and step.name in cancelled
         return SavedStep(name, kind, value, waits.wake_time(step), error=error, names=names, cancelled=is_cancelled)
@@ -170,7 +171,7 @@ def describe(store: WorkflowStore, step: Link, cancelled: Container[str] = ()) -
 
 def names_of(store: WorkflowStore, wait: Link) -> list[str]:
     """Return the names of the signals or messages that a step with the tag `SIGNAL` waits for."""
-    return waits.awaited_names(replace(wait, result=whole_result(store, wait)))
+    return waits.awaited_names(replace(wait, result=previews.whole_result(store, wait)))
 
 
 def read_signal(store: WorkflowStore, job: str, name: str) -> Link | None:

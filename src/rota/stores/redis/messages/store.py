@@ -5,23 +5,29 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import islice
 from operator import attrgetter
+from typing import TYPE_CHECKING
 
 from msgspec import json, msgpack
 
 from rota._utils.clock import Micros
+from rota._utils.lazy_modules import LazyModule
 from rota.model import NEVER, Link, State
 from rota.model.jobs import Envelope
 from rota.model.queries import Partial
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Delivery, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
-from rota.rules.explain.waits import signal_waits_of
 from rota.rules.messages import message_refused
 from rota.rules.steps.names import INBOX, STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.dependencies.links import decode_appended, encode_known, link_places, read_counters, read_links
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
+
+if TYPE_CHECKING:
+    from rota.rules.explain import waits as explained_waits
+else:
+    explained_waits = LazyModule("rota.rules.explain.waits")
 
 _MAX_EXAMINED = 10 * MAX_PER_SCRIPT
 """The scheduled jobs with a due time, and again those without, among which waits are looked for unless the limit is higher."""
@@ -41,16 +47,18 @@ class RedisMessages(RedisFeature):
         return _signal(self._ready(), job, name, value, now, keep=True)
 
     def signal_waits(self, limit: int) -> list[SignalWait]:
-        """No index has the jobs that listen, so this examines scheduled jobs, up to a bound."""
+        """The index of listeners lacks the waits that release 0.5.0 began, so this also examines the first scheduled jobs."""
         client = self._ready()
         if _waits(client.run("signal_waits", [])) is None:
             return []
         ids, complete = _scheduled_ids(client, max(limit, _MAX_EXAMINED))
+        if not complete:
+            ids += _listener_ids(client, max(limit, _MAX_EXAMINED))
         waits = [
             wait
             for batch in batched(dict.fromkeys(ids))
             for id, task, queue, name, text, since, due in _waits(client.run("signal_waits", batch)) or ()
-            for wait in signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
+            for wait in explained_waits.signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
         ]
         waits.sort(key=attrgetter("since", "job", "signal"))
         return waits[:limit] if complete else Partial(waits[:limit])
@@ -94,6 +102,19 @@ class RedisMessages(RedisFeature):
         return list(
             read_links(client, job, [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM])
         )
+
+
+def _listener_ids(client: Client, most: int) -> list[str]:
+    """Return about `most` jobs from the index of listeners, in any order."""
+    ids: list[str] = []
+    cursor = b"0"
+    while True:
+        reply = client.send(b"HSCAN", client.key("listeners"), cursor, b"COUNT", b"%d" % MAX_PER_SCRIPT)
+        assert isinstance(reply, list)
+        cursor, entries = reply
+        ids += [id.decode() for id in entries[::2]]
+        if cursor == b"0" or len(ids) >= most:
+            return ids
 
 
 def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:

@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from rota._utils.clock import Micros
+from rota._utils.lazy_modules import LazyModule
 from rota.model import Link, State
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
-from rota.rules.explain.waits import signal_waits_of
 from rota.rules.steps.names import ERROR, REJECTED, SIGNAL, cancel_mark, stored_name, wait_mark
 from rota.stores.base.dialect import Call, Steps
 from rota.stores.sql.database import Run
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.steps.save import claim_params, refusal
 
-_FIRST_COUNTED, _MAX_COUNTED = 1_000, 1_000_000
-"""The first and the last bound up to which scheduled jobs and links are counted, to find out which are fewer."""
+if TYPE_CHECKING:
+    from rota.rules.explain import waits as explained_waits
+else:
+    explained_waits = LazyModule("rota.rules.explain.waits")
 
 
 def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
@@ -72,14 +75,8 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
-    """`ExtendedStore.signal_waits`. No index has the jobs that listen, so it reads the fewer of scheduled jobs and links."""
-    jobs = links = counted = 0
-    while jobs == links == counted < _MAX_COUNTED:
-        counted = 10 * counted or _FIRST_COUNTED
-        [(jobs, links)] = yield "wait_sources", {"limit": counted}
-    if not (jobs and links):
-        return []
+    """`ExtendedStore.signal_waits`."""
     seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
     params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
-    rows = yield "waits_by_links" if links < jobs else "waits_by_jobs", params
-    return [wait for row in rows for wait in signal_waits_of(*row)][:limit]
+    rows = yield "signal_waits", params
+    return [wait for row in rows for wait in explained_waits.signal_waits_of(*row)][:limit]

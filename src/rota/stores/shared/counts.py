@@ -1,0 +1,31 @@
+"""Counts unfinished jobs on any store."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.model.queries import UnfinishedCount
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+
+
+def unfinished_counts(store: Store, now: Micros | None = None) -> list[UnfinishedCount]:
+    """Count unfinished jobs by queue, task and state, with the oldest due time and the number of overdue scheduled jobs.
+
+    A waiting job counts as overdue once a worker would release or cancel it. On a store without `Feature.FAST_COUNTS` all jobs
+    are counted, and `overdue` is at most 1: only the oldest is known.
+
+    >>> from rota import Rota
+    >>> with Rota("memory://") as app:
+    ...     job = app.send("shop.greet", "Ada")
+    ...     [(count.task, count.state.value, count.jobs) for count in unfinished_counts(app.store)]
+    [('shop.greet', 'queued', 1)]
+    """
+    unsettled = {(each.queue, each.task, each.state): each for each in extended(store).unsettled_counts(now)}
+    return [
+        count
+        if (more := unsettled.get((count.queue, count.task, count.state))) is None
+        else replace(count, oldest=min(count.oldest, more.oldest), overdue=min(count.jobs, count.overdue + more.jobs))
+        for count in extended(store).unfinished_counts(now)
+    ]

@@ -1,0 +1,59 @@
+"""Prunes finished jobs, each by the retention of its task or else by that of the app."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from rota._utils.clock import Micros
+from rota.model import State
+from rota.model.admin import PrunePosition, Retention
+from rota.rules import retention
+from rota.rules.options import MAX_INT32
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+
+Ages = Mapping[State, Micros]
+
+
+def prune(store: Store, ages: Ages, limit: int, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
+    """Like `Store.prune`, but the jobs of the tasks in `own` are kept as long as these say."""
+    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    deleted = dict.fromkeys(ages, 0) | store.prune(shared, limit, now)
+    if len(shared) < len(ages):
+        _apply(store, {state: ages[state] for state in ages.keys() - shared.keys()}, own, deleted, limit, now, dry_run=False)
+    return deleted
+
+
+def prunable(store: Store, ages: Ages, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
+    """Count the jobs that `prune` would delete without a limit."""
+    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    counts = dict.fromkeys(ages, 0) | store.prunable(shared, now)
+    if len(shared) < len(ages):
+        _apply(store, {state: ages[state] for state in ages.keys() - shared.keys()}, own, counts, MAX_INT32, now, dry_run=True)
+    return counts
+
+
+def _apply(
+    store: Store,
+    ages: Ages,
+    own: Mapping[str, Retention],
+    counts: dict[State, int],
+    limit: int,
+    now: Micros | None,
+    dry_run: bool,
+) -> None:
+    """Apply the rules of these states until `counts` sum to `limit`. The rule that has waited longest goes first."""
+    pruner, current = extended(store), store.vitals().now if now is None else now
+    stored = pruner.prune_positions()
+    positions = {name: each for name, each in stored.items() if 0 <= current - each.began < retention.SWEEP_INTERVAL}
+    rules, start = retention.rules(ages, own), PrunePosition(0, current)
+    for name in sorted(rules, key=lambda name: positions.get(name, start).finished_at + rules[name].age):
+        if (left := limit - sum(counts.values())) <= 0:
+            break
+        position = positions.get(name, start)
+        count, reached = pruner.prune_tasks(rules[name], position.finished_at, left, now, dry_run=dry_run)
+        counts[rules[name].state] += count
+        if reached != position.finished_at:
+            positions[name] = PrunePosition(reached, position.began)
+    if positions != stored and not dry_run:
+        pruner.save_prune_positions(positions)
