@@ -17,7 +17,7 @@ def case(rota: Contender, name: str, *flags: str) -> Contender:
 
 def with_limit(contender: Contender) -> Contender:
     """Return Rota with another task that declares a limit, as in most applications. Other libraries stay as they are."""
-    return replace(contender, variables={"BENCH_LIMIT": "1"}) if contender.name == "rota" else contender
+    return replace(contender, variables={"BENCH_LIMIT": "1"}) if contender.package == "rota" else contender
 
 
 def steady_rate(run: Run, workers: Workers, jobs: int, seconds: float) -> float:

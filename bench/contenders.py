@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -30,6 +30,8 @@ class Contender:
     """Statements that help it along, run between queueing the jobs and starting the workers."""
     asynchronous: bool = True
     bulk: bool = True
+    fill: str = "bulk"
+    """The adapter's command that queues the backlog for the throughput table."""
     slow: bool = False
     """Whether it gets fewer jobs: it would fill most of a run."""
     rounds: int = 99
@@ -67,6 +69,37 @@ def rota(store: str) -> Contender:
         settings="8 slots, sync tasks, --log-level warning (no log line per job)",
         package="rota",
         needs=("--editable", f"{ROOT}[postgres,redis,http]", "pydantic"),
+    )
+
+
+def rota_async(store: str) -> Contender:
+    plain = rota(store)
+    return replace(
+        plain,
+        name="rota async",
+        worker=(*plain.worker, "--concurrency", "100"),
+        settings="100 slots, async tasks, --log-level warning",
+        measures=("throughput",),
+        fill="bulk_coroutines",
+    )
+
+
+def flexiq(store: str) -> Contender:
+    settings = "8 threads, scheduler_batch_size=100, a poll every millisecond; keeps every job"
+    if store == "sqlite":
+        settings += "; synchronous=normal (its own choice)"
+    return Contender(
+        name="flexiq",
+        store=store,
+        adapter="peer_flexiq",
+        worker=("{bin}/flexiq", "worker", "--app", "peer_flexiq:queue"),
+        unfinished="",
+        settings=settings,
+        package="flexiq",
+        needs=("flexiq[postgres]",),
+        asynchronous=False,
+        slow=True,
+        measures=("throughput",),
     )
 
 
@@ -133,6 +166,7 @@ def celery_worker(pool: str, concurrency: int, prefetch: int = 100) -> tuple[str
 
 CONTENDERS = (
     rota("postgres"),
+    rota_async("postgres"),
     Contender(
         name="pgqueuer",
         store="postgres",
@@ -199,6 +233,7 @@ CONTENDERS = (
         asynchronous=False,
         measures=("throughput",),
     ),
+    flexiq("postgres"),
     Contender(
         name="dbos",
         store="postgres",
@@ -212,6 +247,7 @@ CONTENDERS = (
     ),
     *DJANGO_BACKENDS,
     rota("sqlite"),
+    rota_async("sqlite"),
     Contender(
         name="huey",
         store="sqlite",
@@ -226,7 +262,22 @@ CONTENDERS = (
         slow=True,
         rounds=2,
     ),
+    Contender(
+        name="tinyjobs",
+        store="sqlite",
+        adapter="peer_tinyjobs",
+        worker=("{bin}/tinyjobs", "worker", "--app", "peer_tinyjobs:app", "--concurrency", "50", "--log-level", "WARNING"),
+        unfinished="select exists (select 1 from jobs where status in ('queued', 'running'))",
+        settings="--concurrency 50, async tasks, synchronous=normal (its own choice)",
+        package="tinyjobs",
+        needs=("tinyjobs",),
+        bulk=False,
+        slow=True,
+        rounds=2,
+    ),
+    flexiq("sqlite"),
     rota("redis"),
+    rota_async("redis"),
     Contender(
         name="celery",
         store="redis",

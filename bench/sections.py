@@ -107,8 +107,10 @@ SECTIONS = (
         "Throughput",
         "One worker process drains a backlog of empty jobs, timed from the first job's start to the last one's: 20,000 to\n"
         "50,000 jobs, or 3,000 for slower libraries. Then one process enqueues jobs one at a time, with no worker running.\n"
-        "Rota, Procrastinate and pgqrs keep a record of every finished job, PgQueuer a log entry, and the others nothing.\n"
-        "Huey also removes a job before it runs, so a crash loses that job. mayu and pgqrs have a Rust core.\n"
+        "Rota, Procrastinate, pgqrs, flexiq and tinyjobs keep a record of every finished job, PgQueuer a log entry, and the\n"
+        "others nothing. Huey also removes a job before it runs, so a crash loses that job. On SQLite, flexiq and tinyjobs\n"
+        "do not sync each enqueue to disk, and Rota and Huey do. mayu, pgqrs and flexiq have a Rust core.\n"
+        "Rota runs sync tasks, except in the rows of `rota async`.\n"
         "Here and under Latency, Rota's application also has a task with a concurrency limit.",
         "throughput",
         compared=(THROUGHPUT, ENQUEUE),

@@ -88,7 +88,7 @@ POSTGRES = (
 SQLITE = (
     ratio(
         "sqlite",
-        "Enqueue rate, one at a time, vs. huey",
+        "Enqueue rate, one at a time, vs. huey (tinyjobs and flexiq do not sync each enqueue)",
         "enqueue",
         1.0,
         "enqueue",

@@ -37,7 +37,7 @@ def bulk(session: Session, contender: Contender) -> None:
 
 
 MEASURES = (
-    Measure("throughput", one_by_one),
+    Measure("throughput", one_by_one, lambda contender: contender.name != "rota async"),
     Measure("enqueue-async", both_ways, rounds=2),
     Measure("bulk", bulk, lambda contender: contender.bulk),
 )

@@ -76,7 +76,7 @@ def _trickle(session: Session, run: Run, workers: Workers) -> tuple[dict[str, fl
 
 
 MEASURES = (
-    Measure("steady", steady, lambda contender: contender.name not in ("taskiq", "huey")),
+    Measure("steady", steady, lambda contender: contender.name not in ("taskiq", "tinyjobs", "huey")),
     Measure("snapshot", snapshot, lambda c: c.store == "postgres" and is_rota(c), rounds=1),
     Measure("wait", waiting, is_rota, rounds=1),
 )

@@ -50,9 +50,10 @@ def _measure(name: str, jobs: int, workers: int, only_fast: bool = False) -> Mea
 
 def _throughput(session: Session, contender: Contender) -> None:
     """Timed to the last job's start, because not every library records a completion."""
-    jobs = FEWER if contender.slow else session.size(LASTING if contender.store == "redis" or is_rota(contender) else MANY, FEW)
+    is_fast = contender.store == "redis" or contender.package == "rota"
+    jobs = FEWER if contender.slow else session.size(LASTING if is_fast else MANY, FEW)
     with session.run(with_limit(contender)) as run:
-        run.answers("bulk", jobs)
+        run.answers(contender.fill, jobs)
         run.place.run(*contender.once_queued)
         with run.workers() as workers:
             start = run.first_start(workers)
