@@ -21,7 +21,7 @@ from rota.stores.previews import previews
 from rota.stores.redis.client import batched
 from rota.stores.shared import stacks
 from rota.stores.shared.series import SeriesTable
-from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, having, join, running
+from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, having, join, queued, running
 from rota.testing.contract.messages.signals import waiting_for_ok
 
 
@@ -81,7 +81,6 @@ def test_previews_of_steps_are_read_beyond_the_first_script(store: Store, monkey
 
 def test_signal_waits_are_found_on_every_page_of_scheduled_jobs(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.stores.redis.dependencies.links.MAX_PER_SCRIPT", 2)
-    monkeypatch.setattr("rota.stores.sql.messages.signals._FIRST_COUNTED", 2)
     store, worker = having(store, "signal_waits"), join(store)
     store.require(SIGNALS)
     jobs = [waiting_for_ok(store, worker) for _ in range(5)]
@@ -118,3 +117,13 @@ def test_the_sweep_of_logs_starts_over_after_its_last_page(tmp_path: Path) -> No
                 database.execute("delete from rota_jobs where id = ?", [gone])
             assert [store.sweep_logs(2) for _ in swept] == swept
         assert [id for id in ids if store.logs(id)] == ids[1:4]
+
+
+def test_a_job_behind_a_backlog_does_not_get_its_age(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.stores.redis.search.store._MAX_COUNTED", 2)
+    monkeypatch.setattr("rota.stores.redis.search.stats._FIRST_STEP", 2)
+    for minutes, task in enumerate(["paused"] * 4 + ["middle"] + ["paused"] * 4 + ["new"]):
+        queued(store, task=task, now=NOW + minutes * MINUTE)
+    oldest = {each.task: each.oldest for each in having(store, "unfinished_counts").unfinished_counts(NOW + 9 * MINUTE)}
+    assert (oldest["paused"], oldest["new"]) == (NOW, NOW + 9 * MINUTE)
+    assert NOW + 4 * MINUTE <= oldest["middle"] < oldest["new"]

@@ -13,7 +13,7 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros, monotonic, to_duration
 from rota._utils.formats import plural
 from rota._utils.threads import sleep
-from rota.errors import ConfigError, NotSupported, RotaError, WaitTimeout
+from rota.errors import ConfigError, NotSupported, RotaError, StoreUnavailable, WaitTimeout
 from rota.model import Filter, State, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.rules.options import check_flag
@@ -100,11 +100,16 @@ def ask(app: App, request: WorkerRequest, name: str) -> Asked:
     if not addressed and name != EVERY:
         known = f"the store has {describe_workers(live)}" if (live := _addressed(store, EVERY, present)) else "none is running"
         raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
-    if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
-        save_request(app.store, SupervisorRequest(name, request, present))
-        addressed = _addressed(store, name, present)  # a worker joins before it reads the request, so none is missed
-    ids = [each.id for each in addressed if not each.crashed and not (request is WorkerRequest.RESUME and each.stopping)]
-    stored = set(store.ask_workers(ids, request)) if ids else set()
+    try:
+        if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
+            save_request(app.store, SupervisorRequest(name, request, present))
+            addressed = _addressed(store, name, present)  # a worker joins before it reads the request, so none is missed
+        ids = [each.id for each in addressed if not each.crashed and not (request is WorkerRequest.RESUME and each.stopping)]
+        stored = set(store.ask_workers(ids, request)) if ids else set()
+    except StoreUnavailable as error:
+        if request is not WorkerRequest.RESUME:
+            error.args = (f"{error}. To stop a worker without the store, send its process SIGTERM",)
+        raise
     if request is WorkerRequest.RESUME:  # a worker that takes no requests is never quiet
         resumed = [each for each in addressed if each.id in stored]
         return Asked(request, resumed, [] if name == EVERY or resumed else addressed)

@@ -166,3 +166,9 @@ def test_pruning_reads_only_its_batch_although_the_table_was_never_analyzed(plan
         [(rows_read,)] = eventually(lambda: run(f"{counts} and n_tup_del > 0"))
         store.close()
     assert rows_read < 4_000  # the batch is read three times: to select it, to keep its outcomes and to delete it
+
+
+def test_monitoring_reads_no_row_of_an_idle_job(empty: Session) -> None:
+    for query in ("retrying", "retrying_of", "version_counts", "signal_waits"):
+        assert "rota_jobs_begun" in kept_plan(empty, query), query
+    assert "Index Only Scan using rota_jobs_scheduled_counts" in kept_plan(empty, "unfinished_counts")

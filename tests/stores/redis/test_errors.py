@@ -293,3 +293,18 @@ def worker(store: Store) -> str:
     row = WorkerRow(new_id(), "w", "here", 1, None, ["task"], 8, 60 * SECOND, "1")
     store.join(row)
     return row.id
+
+
+def test_a_server_that_rejects_writes_is_critical_and_a_full_one_can_be_steered() -> None:
+    def critical() -> list[str]:
+        return [each.name for each in app.check() if each.severity == "critical"]
+
+    with serving() as server, Rota(server.url()) as app:
+        assert critical() == []
+        server.set(maxmemory=1, maxmemory_policy="noeviction")
+        assert app.stop_workers("*") == []
+        assert critical() == ["memory-full"]
+        server.set(maxmemory=0, min_replicas_to_write=1)
+        assert critical() == ["read-only"]
+        with pytest.raises(StoreUnavailable, match="send its process SIGTERM"):
+            app.stop_workers("*")

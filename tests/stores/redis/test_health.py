@@ -49,7 +49,7 @@ def test_settings_that_lose_or_refuse_jobs_are_reported(
         vitals = store.vitals()
     finally:
         server.set(**right)
-    [warning] = vitals.warnings
+    [warning] = [text for text in vitals.warnings if vitals.names[text] != "memory-full"]
     assert told in warning
     assert warning in vitals.names
 

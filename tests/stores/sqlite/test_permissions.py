@@ -39,6 +39,15 @@ with Rota(url) as app, Rota(url) as second:
     send(app)
     send(second)
 """
+WATCH = """
+import os, sys
+from rota import Rota
+
+with Rota(f"sqlite:///{sys.argv[1]}") as app:
+    app.send("t")
+    os.chmod(sys.argv[1], 0o444)
+    print(*(each.name for each in app.check()))
+"""
 UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_override"] if os.geteuid() == 0 else []
 
 
@@ -53,3 +62,9 @@ def test_it_recovers_or_gives_up_for_good(tmp_path: Path, suffix: str, other: st
     command = [*UNPRIVILEGED, sys.executable, "-c", PROGRAM, url, f"{tmp_path}/jobs.db{suffix}", other]
     ran = subprocess.run(command, capture_output=True, text=True, check=False)
     assert ran.stdout.splitlines() == ["refused", then, "sent", "sent"], ran.stderr
+
+
+@pytest.mark.slow
+def test_a_file_that_becomes_read_only_is_reported(tmp_path: Path) -> None:
+    command = [*UNPRIVILEGED, sys.executable, "-c", WATCH, str(tmp_path / "jobs.db")]
+    assert "read-only" in subprocess.check_output(command, text=True)

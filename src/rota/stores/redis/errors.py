@@ -29,6 +29,11 @@ def _known_error(pattern: str, template: str, transient: bool = True) -> KnownEr
 
 _LOGIN_REJECTED = "Redis at {location} rejected the credentials ({detail}): check the user and password in the URL"
 
+MEMORY_REMEDY = (
+    "raise its maxmemory, or delete old jobs with `rota jobs delete --status succeeded`; if `rota tasks` shows that waiting "
+    "jobs fill it, stop their producer, and run them or delete them with `rota jobs delete --task NAME --status STATE`"
+)
+
 _READ_ONLY = re.compile(r"\bREADONLY\b")
 _NAME_MISMATCH = re.compile(r"(IP address|Hostname) mismatch")
 
@@ -41,7 +46,7 @@ _KNOWN = (
     ),
     _known_error(
         r"\bOOM\b|used memory >",
-        "Redis at {location} is out of memory ({detail}): raise its maxmemory, or delete old jobs with `rota purge`",
+        "Redis at {location} is out of memory ({detail}): " + MEMORY_REMEDY,
     ),
     _known_error(
         r"(?i)\b(requests?|commands?|bandwidth|connections?|rate) (limit )?exceeded|quota exceeded",

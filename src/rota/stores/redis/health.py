@@ -10,6 +10,7 @@ from rota.errors import StoreError
 from rota.model import StoreHealth, StoreWarning
 from rota.stores.redis import migrate, repair
 from rota.stores.redis.client import Client
+from rota.stores.redis.errors import MEMORY_REMEDY, error_code
 from rota.stores.redis.transfer import store as transfer
 
 _MEMORY_WARNING = 0.9
@@ -51,7 +52,13 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
     if maxmemory and (used := int(info.get("used_memory", 0))) >= maxmemory * _MEMORY_WARNING:
         warnings[StoreWarning.MEMORY] = (
             f"{used / maxmemory:.0%} of the server's memory limit of {maxmemory} bytes is in use, and new jobs are rejected "
-            "at the limit: raise maxmemory, or delete old jobs"
+            f"at the limit: {MEMORY_REMEDY}"
+        )
+        if _rejects_writes(client, "OOM"):
+            warnings[StoreWarning.MEMORY_FULL] = f"the server is out of memory and rejects every new job: {MEMORY_REMEDY}"
+    if "min_slaves_good_slaves" in info and _rejects_writes(client, "NOREPLICAS"):
+        warnings[StoreWarning.READ_ONLY] = (
+            "the server rejects writes because it has too few replicas: check the replicas, or lower min-replicas-to-write"
         )
     if info.get("aof_enabled") == "0":
         if _writes_snapshots(client):
@@ -70,6 +77,15 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
     if info.get("role") == "slave":
         warnings[StoreWarning.REPLICA] = "this server is a read-only replica: point the URL at the primary, or at its Sentinels"
     return warnings
+
+
+def _rejects_writes(client: Client, code: str) -> bool:
+    """Return whether a trial write fails with this error code. The key never exists, so nothing changes."""
+    try:
+        client.send(b"SET", client.key("nothing"), b"", b"XX")
+    except StoreError as error:
+        return error_code(error.__cause__) == code
+    return False
 
 
 def _writes_snapshots(client: Client) -> bool:

@@ -325,6 +325,10 @@ class FileEngine:
         warnings = {}
         if full := full_disk_warning(self.path):
             warnings[StoreWarning.DISK_FULL] = full
+        if not is_writable(self.path):
+            warnings[StoreWarning.READ_ONLY] = (
+                f"the SQLite file {self.path} has become read-only, so writes fail: check its permissions and its mount"
+            )
         if wal_bytes > 4 * _WAL_LIMIT:
             warnings[StoreWarning.WAL_SIZE] = (
                 f"the write-ahead log {wal} has {wal_bytes >> 20} MB: some reader keeps a transaction open, find and end it"

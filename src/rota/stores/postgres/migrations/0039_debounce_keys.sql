@@ -16,6 +16,12 @@ alter table rota_jobs add column shielded_claim integer;
 
 create index rota_jobs_debounce on rota_jobs (debounce_key, task) where debounce_key is not null;
 
+-- The jobs that a health check examines. A plain job has no entry until it is requeued, and a claim writes none of these columns.
+create index rota_jobs_begun on rota_jobs (id) where reason is not null or version > 1 or listening;
+
+-- Counts scheduled jobs without reading their rows. The form of the condition keeps other queries from choosing it.
+create index rota_jobs_scheduled_counts on rota_jobs (queue, task, due) where '' || state = 'scheduled';
+
 create function rota_track_debounced() returns trigger language plpgsql
 set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $debounced$ begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);

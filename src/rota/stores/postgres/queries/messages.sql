@@ -17,9 +17,6 @@ where relname = :table::name and has_table_privilege(oid, 'select')
 -- Notify the processes that watch a job.
 select pg_notify('rota_watch_' || listener, job::text) from rota_watches where job = :job_id
 
--- fragment: has_wait
-id = any(array(select job from rota_links where {is_wait}))
-
 -- fragment: join_waits
 -- The offset makes it one index lookup for each job, whatever the statistics say.
 cross join lateral (select name, result from rota_links where job = j.id and {is_wait} offset 0) as l

@@ -2,12 +2,20 @@
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
--- It reads through the primary key, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
--- its jobs until the next vacuum.
-select queue, task, {job_state}, count(*), min(due),
-       count(*) filter (where state = 'scheduled' and worker is null and due <= (select :now))
-from (select queue, task, state, worker, due from rota_jobs order by id offset 0) as live
+-- It reads through each state's index, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
+-- its jobs until the next vacuum. A scheduled job has no worker, so its index entry suffices.
+select queue, task, {job_state}, count(*), min(due), 0
+from (
+    (select queue, task, state, worker, due from rota_jobs where state = 'queued' order by queue, priority desc offset 0)
+    union all
+    (select queue, task, state, worker, due from rota_jobs where state = 'held' order by held_limit, held_key offset 0)
+) as live
 group by 1, 2, 3
+union all
+select queue, task, 'scheduled', count(*), min(due), count(*) filter (where due <= (select :now))
+from rota_jobs
+where '' || state = 'scheduled'
+group by queue, task
 
 -- name: permit_holders
 -- The running jobs that hold a permit of a partition. Workers of earlier releases may only count their permits. The holders
@@ -49,13 +57,6 @@ group by 1
 -- name: begin_recount
 -- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
 select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
-
--- name: version_counts
--- The waiting jobs with a version above 1, by queue, task and version. It reads as `unfinished_counts` does.
-select queue, task, version, count(*), min(due), min(cast(id as text))
-from (select id, queue, task, version, due, worker from rota_jobs order by id offset 0) as live
-where version > 1 and worker is null
-group by queue, task, version
 
 -- fragment: has_pattern
 collate "C" ~

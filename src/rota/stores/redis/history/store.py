@@ -9,9 +9,13 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import HistoryRange, HistoryRow
+from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, STACK_REQUESTS, STACKS, SUPERVISOR_REQUESTS
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer import store as transfer
 from rota.stores.shared import transfer_lock
+
+_URGENT = frozenset({SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS})
+"""The series that an operator's commands write. They are written even at the server's memory limit."""
 
 
 class RedisHistory(RedisFeature):
@@ -26,12 +30,14 @@ class RedisHistory(RedisFeature):
         return present if now is None else now, rows
 
     def put_history(self, row: HistoryRow) -> int:
-        return msgpack.decode(self._ready().run("put_history", _history_rows([row])), type=int)
+        return msgpack.decode(self._ready().run("put_history", _history_rows([row]), row.series in _URGENT), type=int)
 
     def swap_history(
         self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
     ) -> bool:
-        reply = self._ready().run("swap_history", expected, _history_ranges(delete), _history_rows([version, *put]))
+        reply = self._ready().run(
+            "swap_history", expected, _history_ranges(delete), _history_rows([version, *put]), version.series in _URGENT
+        )
         return msgpack.decode(reply, type=bool)
 
     def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:

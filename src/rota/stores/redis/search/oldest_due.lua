@@ -1,7 +1,8 @@
 -- flags: read-only
 -- Scan indexes that are sorted by due time: [now, scans], where a scan is [key, id, due, count] and examines `count` jobs after
 -- the one with that id and due time (nil to start). For each scan, returns the id and due time of the last job examined (nil at
--- the end), and the earliest due time seen for each queue and task as [queue, task, due].
+-- the end), and the earliest due time seen for each queue and task as [queue, task, due]. A fifth value starts the scan
+-- that many jobs before the end of the index instead.
 
 local scans = input[2]
 
@@ -14,9 +15,9 @@ end
 
 local steps, ids = {}, {}
 for number, scan in ipairs(scans) do
-  local name, id, due, total = unpack(scan, 1, 4)
+  local name, id, due, total, from_end = unpack(scan, 1, 5)
   local key = base .. ':' .. name
-  local from = offset_of(key, id, due)
+  local from = from_end and math.max(0, call('ZCARD', key) - from_end) or offset_of(key, id, due)
   steps[number] = call('ZRANGE', key, from, from + total - 1, 'WITHSCORES')
   for at = 1, #steps[number], 2 do ids[#ids + 1] = steps[number][at] end
 end

@@ -23,7 +23,7 @@ _FIRST_STEP = 20
 _STEP_GROWTH = 8
 """The factor by which each further step grows."""
 _MAX_SCANNED = 100 * MAX_PER_SCRIPT
-"""Maximum number of jobs examined to find the oldest of each queue and task. Beyond it, the result is an estimate."""
+"""Maximum number of jobs examined to find the oldest of each queue and task. Beyond it, see `_search_from_end`."""
 _SCANS_PER_CALL = 200
 """Maximum number of indexes that one script call scans."""
 _SOONEST: Micros = -(2**62)
@@ -59,8 +59,8 @@ class RunningGroup(NamedTuple):
 
 
 def with_oldest(client: Client, stored: Mapping[Group, int], now: Micros, max_scanned: int = _MAX_SCANNED) -> list[Count]:
-    """Return these counters with the oldest due time of each, examining about `max_scanned` jobs at most."""
-    dues = first_dues(client, stored, by_task=True, max_scanned=max_scanned)
+    """Return these counters with the oldest due time of each, examining about `max_scanned` jobs from each end at most."""
+    dues = first_dues(client, stored, now, by_task=True, max_scanned=max_scanned)
     if any(group.state is State.RUNNING for group in stored):
         for each in running(client):
             group = Group(each.queue, each.task, State.RUNNING)
@@ -152,13 +152,21 @@ class Search(Struct):
         self.left -= self.step
         self.step = min(_STEP_GROWTH * self.step, MAX_PER_SCRIPT)
 
+    def may_miss_due_jobs(self, now: Micros) -> bool:
+        """Return whether the scan stopped among waiting jobs that are due, before it had found every group."""
+        if self.state in FINAL or self.wanted <= self.dues.keys():
+            return False
+        return any(self.state is not State.SCHEDULED or cursor.due <= now for cursor in self.cursors)
+
     def found(self) -> dict[Group, Micros]:
         """Return each group's oldest due time. For a group that was not found, the scan position is a lower bound."""
         reached = min((cursor.due for cursor in self.cursors if cursor.id is not None), default=None)
         return self.dues if reached is None else dict.fromkeys(self.wanted, reached) | self.dues
 
 
-def first_dues(client: Client, groups: Iterable[Group], by_task: bool, max_scanned: int = _MAX_SCANNED) -> dict[Group, Micros]:
+def first_dues(
+    client: Client, groups: Iterable[Group], now: Micros, by_task: bool, max_scanned: int = _MAX_SCANNED
+) -> dict[Group, Micros]:
     """Return the oldest due time of each group, except running ones. Without `by_task`, a group is a queue and a state."""
     searches = _searches(client, groups)
     scanned = 0
@@ -180,7 +188,31 @@ def first_dues(client: Client, groups: Iterable[Group], by_task: bool, max_scann
     dues: dict[Group, Micros] = {}
     for search in searches.values():
         dues |= search.found()
+    # The scan position would give a group that was not found the age of the backlog before it.
+    cut_off = [search for search in searches.values() if search.may_miss_due_jobs(now)]
+    for search in cut_off:
+        dues |= _search_from_end(client, search, by_task, max_scanned // len(cut_off))
     return dues
+
+
+def _search_from_end(client: Client, search: Search, by_task: bool, max_scanned: int) -> dict[Group, Micros]:
+    """Return a due time for each group that the search has not found, which never overstates the group's wait.
+
+    The time is exact if all of the group's jobs are among the last of their indexes.
+    """
+    missing = search.wanted - search.dues.keys()
+    depth = max(1, max_scanned // len(search.cursors))
+    starts = []
+    for cursor in search.cursors:
+        seen = []
+        for from_end in range(depth, 0, -MAX_PER_SCRIPT):
+            scan = (cursor.key, None, None, min(from_end, MAX_PER_SCRIPT), from_end)
+            [(_, _, firsts)] = _oldest_due(client.run("oldest_due", [scan]))
+            for queue, task, due in firsts:
+                search.record(Group(queue, task if by_task else "", search.state), due)
+                seen.append(due)
+        starts.append(min(seen, default=cursor.due))
+    return {group: search.dues.get(group, max(starts)) for group in missing}
 
 
 def _searches(client: Client, groups: Iterable[Group]) -> Mapping[tuple[State, str], Search]:

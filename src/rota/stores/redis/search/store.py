@@ -48,7 +48,7 @@ class RedisSearch(RedisFeature):
             if state not in FINAL and state is not State.RUNNING:
                 group = Group(queue, "", state)
                 waiting[group] = waiting.get(group, 0) + number
-        dues = first_dues(client, waiting, by_task=False)
+        dues = first_dues(client, waiting, now, by_task=False)
         rows = [Unfinished(group.queue, group.state, None, number, dues.get(group, now)) for group, number in waiting.items()]
         held: dict[tuple[str, str], list[RunningGroup]] = {}
         for each in running(client):

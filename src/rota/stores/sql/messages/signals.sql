@@ -119,23 +119,10 @@ update rota_links set result = null where job = :job_id and name = :name and n b
 -- Delete the values of these jobs' items. `delete_steps` leaves the last of each stream, so that no number is used twice.
 update rota_links set result = null where job in :ids and {is_item}
 
--- name: wait_sources
--- The numbers of scheduled jobs and of links, each counted up to a limit.
-select (select count(*) from (select 1 from rota_jobs where state = 'scheduled' limit :limit) as jobs),
-       (select count(*) from (select 1 from rota_links limit :limit) as links)
-
--- name: waits_by_jobs
--- The longest waits for signals, found by reading every scheduled job.
-with j as materialized (select {listener_columns} from rota_jobs where state = 'scheduled' and listening and worker is null)
+-- name: signal_waits
+-- The longest waits for signals, found through the index rota_jobs_begun.
+with j as materialized (select id, task, queue, due, created_at from rota_jobs where {is_listening} order by id)
 {longest_waits}
-
--- name: waits_by_links
--- The same, found by reading every link.
-with j as materialized (select {listener_columns} from rota_jobs where {has_wait} and {is_listening})
-{longest_waits}
-
--- fragment: listener_columns
-id, task, queue, due, created_at
 
 -- fragment: is_wait
 name like '%' || :signal and n = 0

@@ -206,7 +206,9 @@ limit :limit
 (claim > excused or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
 
 -- fragment: is_retrying
-worker is null and {is_attempted} and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
+-- A failed attempt leaves a reason, which selects the index rota_jobs_begun.
+reason is not null and worker is null and {is_attempted}
+and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
 
 -- fragment: retrying_values
 id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),

@@ -35,3 +35,6 @@ create trigger rota_debounced_requeued after update of excused on rota_jobs
 when new.debounce_key is not null and new.awaited and new.worker is null begin
     update rota_links set stage = 'new' where parent = new.id and n = 0 and stage = 'open';
 end;
+
+-- The jobs that a health check examines. A plain job has no entry until it is requeued, and a claim writes none of these columns.
+create index rota_jobs_begun on rota_jobs (id) where reason is not null or version > 1 or listening;

@@ -21,9 +21,6 @@ update rota_jobs set stream_writes = coalesce(stream_writes, 0) + 1 where id = :
 -- Those of these jobs that are unfinished, each with a number that changes when it has new items.
 select id, stream_writes from rota_jobs where id in :ids
 
--- fragment: has_wait
-id in (select job from rota_links where {is_wait})
-
 -- fragment: join_waits
 -- A cross join keeps the jobs in the outer loop.
 cross join rota_links as l on l.job = j.id and {is_wait}

@@ -122,6 +122,9 @@ local LOGGED = base .. ':logged'
 -- The waiting items of a batch's group that have used this many attempts, by due time.
 local function items_key(group, attempts) return base .. ':items:' .. group .. ':' .. attempts end
 
+-- A hash whose fields are the scheduled jobs that listen. Release 0.5.0 neither adds nor removes them.
+local LISTENERS = base .. ':listeners'
+
 -- The groups of waiting jobs with a version above 1, each as its queue, task and version, joined by NUL.
 local VERSION_GROUPS = base .. ':version_groups'
 

@@ -113,6 +113,16 @@ local function index_version(id, job, waiting)
   end
 end
 
+-- Add a job to LISTENERS. Each call also checks one entry, so those that an older process left behind disappear.
+local function index_listener(id)
+  local other_id = call('HRANDFIELD', LISTENERS)
+  if other_id and not indexed[other_id] then
+    local other = load(other_id)
+    if not (other and other[LISTENING] and other[STATE] == 'scheduled') then call('HDEL', LISTENERS, other_id) end
+  end
+  call('HSET', LISTENERS, id, '')
+end
+
 -- The newest arguments of a debounce key run last; see `rota.stores.base.keys`.
 local Debounce = {}
 
@@ -156,6 +166,7 @@ local function unindex_job(id, job)
     if job[PARTITION] then Partitions.request_recheck(Partitions.name(job[PARTITION])) end -- jobs may be held behind it
   elseif state == 'scheduled' then
     remove(SCHEDULED, id)
+    if job[LISTENING] then call('HDEL', LISTENERS, id) end
   elseif state == 'held' then
     waitlist_remove('held', held_waitlist(job), job[PRIORITY], id)
     Partitions.count_held(Partitions.name(job[PARTITION]), job[QUEUE], job[TASK], -1)
@@ -186,6 +197,7 @@ local function index_job(id, job)
     notify()
   elseif state == 'scheduled' then
     add(SCHEDULED, job[DUE], id)
+    if job[LISTENING] then index_listener(id) end
     -- If another job is due first, idle workers read their timers again at that time.
     if not should_notify and (job[EXPIRES] or job[DUE] >= NEVER or call('ZCOUNT', SCHEDULED, now + 1, job[DUE]) == 0) then
       notify()
