@@ -20,7 +20,9 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
 from rota import Job, JobNotFound, ResourceError, Rota, StoreUnavailable, current_job
+from rota.rules.workers.prefetch import Prefetch
 from rota.testing import fresh_store, rehearse, replay_after_each_step
+from rota.worker import Worker
 from stores.transactions import declared_tasks
 from stores.transactions.conftest import Shop, argument
 from stores.transactions.drivers import (
@@ -781,3 +783,35 @@ def test_a_per_job_resource_names_the_transaction(sqlite_shop: Shop, what: str |
     declare(work).enqueue_many([([1] if what == "a step" else 1,)] * 2)
     app.drain()
     assert [what in each for each in caplog.messages if "@app.transaction" in each] == [True] * (what is not None)
+
+
+@on_drivers("sqlite3")
+def test_its_jobs_count_towards_the_prefetch_and_the_workers_total(work: Work, monkeypatch: pytest.MonkeyPatch) -> None:
+    estimated, total = [], []
+    work.enqueue(lambda: work.order(1))
+    work.app.named("work").enqueue()
+    worker = Worker(work.app, queues=["default"], burst=True, concurrency=1)
+    monkeypatch.setattr(Prefetch, "after", lambda self, ended, _: estimated.append(ended) or self)
+    monkeypatch.setattr(worker.liveness, "ended", total.append)
+    worker.run()
+    assert sum(estimated) == sum(total) == 2
+
+
+def test_the_success_is_one_statement_without_an_array(postgres_shop: Shop) -> None:
+    app = postgres_shop.app
+    with psycopg.connect(postgres_shop.url, autocommit=True, prepare_threshold=0) as connection:
+
+        @app.transaction
+        def db():
+            with connection.transaction():
+                yield connection
+
+        @app.task
+        def pay() -> None:
+            db.get()
+
+        pay.enqueue()
+        app.drain()
+        sent = [statement for (statement,) in connection.execute("select statement from pg_prepared_statements")]
+    [success] = [statement for statement in sent if "rota_history" in statement or "'jit'" in statement]
+    assert "uuid[]" not in success

@@ -29,9 +29,9 @@ POOLED_SETTINGS: Final = "select set_config('jit', 'off', true), set_config('ext
 """Starts each transaction behind a pooler. It also keeps the server from rounding the floats that it returns."""
 
 SIMPLE_QUERIES: Final = frozenset(
-    {"insert_one", "declared", "tables", "server_identity", "may", "version", "needs", "isolation_level"}
+    {"insert_one", "succeed_one", "declared", "tables", "server_identity", "may", "version", "needs", "isolation_level"}
 )
-"""The queries of a process that enqueues single jobs or opens a transaction. They are never compiled, and return no floats."""
+"""The queries that enqueue or complete a single job, or open a transaction. They are never compiled, and return no floats."""
 
 
 def without_jit(steps: Steps[T]) -> Steps[T]:

@@ -69,6 +69,8 @@ def load(dialect: str) -> Mapping[str, str]:
         plain = {name: text for name, text in written.items() if not name.endswith(AMONG_HELD)}
         forms = {name + IN_RANGES: form for name, text in plain.items() if (form := expand(text, IN_RANGES)) != texts[name]}
         texts = forms | texts
+    # On a caller's connection, Postgres plans a query with an array anew each time, which costs as much as running it.
+    texts["succeed_one"] = texts["succeed"].replace("id in :ids", "id = :job_id")
     return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
 
 

@@ -50,8 +50,12 @@ def finish_steps(
     if progress is not None:
         yield "progress", rows.report_params(worker, [Report(own.id, own.claim, progress)], shielded=True)
     finished: set[str] = set()
-    for call in rows.completion_calls(worker, [replace(each, keep=True) for each in completions], now):
-        finished.update(row[0] for row in (yield call))
+    for query, params in rows.completion_calls(worker, [replace(each, keep=True) for each in completions], now):
+        if query == "succeed" and not others:
+            found = yield "succeed_one", {**params, "job_id": own.id}
+        else:
+            found = yield query, params
+        finished.update(row[0] for row in found)
     for refused in (each for each in completions if each.id not in finished):
         state = yield from attempt_state(worker, refused.id, refused.claim)
         _raise_not_running(refused, state, (yield from _row(refused.id)))

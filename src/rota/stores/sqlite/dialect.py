@@ -16,6 +16,7 @@ from rota.stores.base.dialect import Params, Row, Statement, Steps, Template, Va
 from rota.stores.sqlite.errors import translate
 from rota.stores.sqlite.files import FileId, deleted_but_open, file_id, open_under
 from rota.stores.sqlite.queries import bind, query_statements
+from rota.stores.sqlite.statx import quiet_file_id
 
 _PARAMETER = re.compile(r":([a-z_]+)")
 _RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
@@ -44,7 +45,7 @@ class SqliteDialect:
 
     def rows(self, query: str, answers: Sequence[Sequence[Row]]) -> list[Row]:
         for text, found in zip(query_statements()[query], answers, strict=True):
-            if _RETURNS_ROWS.search(text):
+            if _returns_rows(text):
                 plain = [[cell.decode() if isinstance(cell, bytes) else cell for cell in row] for row in found]
                 return list(msgspec.json.decode(plain[0][0])) if " as packed\n" in text else list(plain)
         return []
@@ -53,8 +54,8 @@ class SqliteDialect:
         path = _main_file((yield "files", {}))
         if self.home is None:
             self.learn()
-        if path and path == self.home:
-            self._check_not_deleted(path)
+        if path and path == self.home and self._checked_file_id(path) is not None:
+            return
         if not _same_file(path, self.home or ""):
             raise WrongDatabase(
                 f"the connection leads to {f'the SQLite file {path}' if path else 'a SQLite database in memory'}, but the "
@@ -62,12 +63,15 @@ class SqliteDialect:
                 "without one after your commit"
             )
 
-    def _check_not_deleted(self, path: str) -> None:
-        """Refuse while any connection of this process has a deleted or renamed file open: SQLite does not reveal which."""
+    def _checked_file_id(self, path: str) -> FileId | None:
+        """Return the identity of the file at this path, if there is one.
+
+        Raises while any connection of this process has a deleted or renamed file open: SQLite does not reveal which.
+        """
         names = [path, f"{path}-wal", f"{path}-shm"]
-        current = [file_id(name) for name in names]
+        current = [quiet_file_id(name) or file_id(name) for name in names]
         if current == self._checked:
-            return
+            return current[0]
         renamed = self._database if self._database != current[0] else None
 
         def stale() -> str | None:
@@ -81,6 +85,7 @@ class SqliteDialect:
                     "close all connections that were opened before, and reconnect"
                 )
         self._checked, self._database = current, current[0]
+        return current[0]
 
     def meaning(self, error: BaseException) -> StoreError:
         driver = _driver_error(error)
@@ -119,6 +124,11 @@ def _same_file(one: str, other: str) -> bool:
         return bool(one and other) and Path(one).samefile(other)
     except FileNotFoundError:
         return False
+
+
+@cache
+def _returns_rows(statement: str) -> bool:
+    return _RETURNS_ROWS.search(statement) is not None
 
 
 @cache

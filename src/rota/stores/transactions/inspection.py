@@ -86,9 +86,10 @@ async def release_marker(adapter: Any) -> bool:
 
 
 async def _execute(adapter: Any, statement: str) -> None:
-    _has_row(adapter.native, statement) if isinstance(adapter, ConnectionAdapter) else await _ahas_row(
-        adapter.native, statement
-    )
+    if hasattr(adapter, "arun"):  # `isinstance` with a protocol would cost more than the statement
+        await _ahas_row(adapter.native, statement)
+    else:
+        _has_row(adapter.native, statement)
 
 
 def is_on_sqlite(connection: object) -> bool:

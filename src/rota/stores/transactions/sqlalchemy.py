@@ -6,6 +6,7 @@ import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import WeakKeyDictionary, finalize, ref
 
@@ -47,6 +48,8 @@ _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
 _async_close_cause: ContextVar[object] = ContextVar("rota_async_close_cause", default=DELIBERATE)
 """Why an async session or connection is closing. Its own task and greenlet cannot see the caller's exception."""
+_text = lru_cache(text)
+"""SQLAlchemy would parse a statement, and compute its cache key, for each new object."""
 _abort_locks: WeakKeyDictionary[object, threading.Lock] = WeakKeyDictionary()
 
 
@@ -105,7 +108,7 @@ class SqlalchemyConnection:
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
             sql, values = statement.escaped()
-            result = self.native.execute(text(sql), values, execution_options=_NO_STREAMING)
+            result = self.native.execute(_text(sql), values, execution_options=_NO_STREAMING)
             return [tuple(row) for row in result] if result.returns_rows else []
 
         try:

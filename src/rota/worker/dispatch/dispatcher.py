@@ -354,9 +354,8 @@ class Dispatcher:
 
     def _prepare_outcomes(self, worker: str) -> None:
         """Buffer the new outcomes, and write what must be stored before them."""
-        for attempt, outcome in self._completer.add_all(self._slots.take_outcomes()):
-            self.job_logs.save_ended([(attempt, outcome)])
-            self._transactional.add(attempt, outcome)
+        if finishing := self._completer.add_all(self._slots.take_outcomes()):
+            self._track_transactional(finishing)
         for outcomes in self._completer.pending.values():
             self.job_logs.save_ended(outcomes)
         if NOBODY in self._completer.pending:  # these outcomes end no claim, so the store must not be left with one
@@ -365,6 +364,14 @@ class Dispatcher:
             self._completer.write_singly(previous)
         self._completer.check_read_sets(worker)
         self._completer.write_progress(worker)
+
+    def _track_transactional(self, outcomes: list[EndedAttempt]) -> None:
+        """Take over and count the jobs that wrote their own success. No request on the channel carries their outcomes."""
+        for attempt, outcome in outcomes:
+            self._transactional.add(attempt, outcome)
+        self.job_logs.save_ended(outcomes)
+        self._fetcher.observe_transactional(outcomes)
+        self._liveness.ended(len(outcomes))
 
     def _claims(self) -> Claims:
         return self._limit_claims if self._poller.admits else self._plain_claims

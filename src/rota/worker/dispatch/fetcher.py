@@ -83,6 +83,7 @@ class Fetcher:
         """A job that the dispatcher thread will run itself."""
         self._prefetch = Prefetch(slots.capacity)
         self._last_reply_at = monotonic()
+        self._last_transactional_at = self._last_reply_at
         self._durations = TaskDurations()
         self._released = False
         """Whether prefetched jobs were released and no claim has been made since. Pending claims return jobs behind those."""
@@ -250,6 +251,15 @@ class Fetcher:
             for job in claimed
             if job.task in tasks
         ]
+
+    def observe_transactional(self, outcomes: list[EndedAttempt]) -> None:
+        """Update the estimates of throughput and durations with jobs that wrote their own success."""
+        now = monotonic()
+        completions = [Completion(attempt.job.id, attempt.job.claim, outcome, attempt.took) for attempt, outcome in outcomes]
+        self._durations.observe_outcomes(outcomes, completions)
+        prefetch = self._prefetch.after(len(outcomes), now - self._last_transactional_at)
+        self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())
+        self._last_transactional_at = now
 
     def observe_completions(self, sent: PendingRequest) -> None:
         """Update the estimates of throughput and durations with a request's outcomes."""
