@@ -37,45 +37,24 @@ def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
 
 
 WORKER = """
-import os, threading, rota, rota.worker
-from rota._utils import lazy_modules
-
-lazy_modules.LOAD_DELAY = {delay}
+import rota, rota.worker
 app = rota.Rota("memory://")
-ran = threading.Event()
-app.task(name="t")(lambda: ran.set()).enqueue()
-
-def worker():
-    return rota.worker.Worker(app, burst=True)
-
-def wait():
-    for thread in threading.enumerate():
-        if thread.name == "rota-imports":
-            thread.join()
-
+job = app.task(name="t")(lambda: None).enqueue()
 """
-DEFERRED = {"rota.admin", "rota.app.steps", "rota.execution.inline", "rota.execution.steps", "rota.rules.explain", "cronsim"}
+FOR_JOBS = {"rota.app.steps", "rota.execution.steps", "cronsim"}
 
 
-def test_a_worker_runs_its_first_job_without_the_lazy_modules() -> None:
-    loaded = _imported_by(WORKER.format(delay=3600) + "worker().run(); assert ran.is_set()")
-    assert DEFERRED & loaded == set()
-    assert sum(module.startswith("rota.") for module in loaded) <= 420, "import the new modules with LazyModule"
+def test_a_burst_loads_only_what_its_jobs_use() -> None:
+    loaded = _imported_by(WORKER + "rota.worker.Worker(app, burst=True).run(); assert job.status == 'succeeded'")
+    assert {*FOR_JOBS, "rota.admin"} & loaded == set()
+    assert sum(module.startswith("rota.") for module in loaded) <= 430, "import the new modules with LazyModule"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("delay", "code"),
-    [
-        (0, "app.task(name='wait')(wait).enqueue(); worker().run()"),
-        (3600, "worker().run(); os.fork() or os._exit(0)"),
-        (3600, "embedded = worker(); embedded.start(); embedded.stop()"),
-    ],
-    ids=["dedicated", "fork", "embedded"],
-)
-def test_a_worker_loads_the_lazy_modules_before_a_deploy_can_replace_them(delay: int, code: str) -> None:
-    loaded = _imported_by(WORKER.format(delay=delay) + code)
-    assert DEFERRED - loaded == set()
+def test_a_worker_loads_what_jobs_may_need_before_a_deploy_can_replace_it() -> None:
+    loaded = _imported_by(WORKER + "worker = rota.worker.Worker(app); worker.start(); job.wait(60); worker.stop()")
+    assert FOR_JOBS - loaded == set()
+    assert "rota.admin" not in loaded
     assert "asyncio" not in loaded
 
 

@@ -8,22 +8,20 @@ Type checkers are shown the real module:
         admin = LazyModule("rota.admin")
 
 Unlike an import inside a function, this keeps `typing.get_type_hints` working for an annotation such as `admin.Stats`, and
-lets a worker import everything before a deploy replaces the files.
+lets a worker import what its jobs may need before a deploy replaces the files.
 """
 
 from __future__ import annotations
 
-import os
 import threading
-from collections.abc import Callable
 from importlib import import_module
 from types import ModuleType
 from typing import Any
 
 from rota._utils.fork import in_every_child
 
-LOAD_DELAY = 0.5
-"""Seconds that a process gets to start its first jobs before it imports the remaining modules."""
+_FOR_OPERATORS = ("rota.admin", "rota.rules.explain", "rota.execution.inline", "rota.execution.eager")
+"""The modules for inspecting a store and for running jobs without a worker."""
 
 _declared: list[LazyModule] = []
 _importing = threading.RLock()
@@ -57,37 +55,14 @@ class LazyModule:
 
 
 def load_lazy_modules() -> None:
-    """Import every lazy module now.
+    """Import the lazy modules now that a worker or its jobs may need.
 
     A process that runs jobs must do this early. A deploy may replace the files later, and an import would then mix two
     versions.
     """
     for module in _declared:  # an import may append to the list
-        module._load()
-
-
-def load_lazy_modules_soon() -> Callable[[], None]:
-    """Import every lazy module in the background after `LOAD_DELAY`, or before a fork if that comes first.
-
-    A fork in the middle of an import would leave the child with a module that is locked for ever.
-    Return a function that ends the background thread.
-    """
-    if hasattr(os, "register_at_fork"):
-        os.register_at_fork(before=load_lazy_modules)
-    timer = threading.Timer(LOAD_DELAY, load_lazy_modules)
-    timer.name = "rota-imports"
-    timer.daemon = True
-    try:
-        timer.start()
-    except RuntimeError:  # the system's limit on threads
-        load_lazy_modules()
-
-    def stop() -> None:
-        timer.cancel()
-        if timer.is_alive():
-            timer.join()
-
-    return stop
+        if not module._name.startswith(_FOR_OPERATORS):
+            module._load()
 
 
 def _reset_lock() -> None:

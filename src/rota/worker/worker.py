@@ -19,7 +19,7 @@ from msgspec import structs
 from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import load_fork_hooks
-from rota._utils.lazy_modules import load_lazy_modules, load_lazy_modules_soon
+from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.os_signals import StopRequests, install_handler, noting_arrivals, reset_sigterm_in_forks, stop_signals
 from rota._utils.text import safe_repr
 from rota._utils.version import __version__
@@ -179,7 +179,6 @@ class Worker(Generic[AppT]):
         )
         self._ending = primitives.lock()
         self._started = False
-        self._owns_process = False
         self._rerun_guard = RerunGuard(app, self.stop)
         self._ended = primitives.event()
         self._on_end: Callable[[], None] = lambda: None
@@ -234,7 +233,6 @@ class Worker(Generic[AppT]):
                     self._handle_signals()
                     self.liveness.alive()
         finally:
-            stop_loading()
             for number, handler in previous.items():
                 signal.signal(number, handler)
             self._main_wakeup.close()
@@ -259,7 +257,7 @@ class Worker(Generic[AppT]):
             raise ConfigError("this worker has already been started: create a new one")
         reset_sigterm_in_forks(running_job)
         load_fork_hooks()
-        if not self._owns_process:  # a web server may fork in C, which would not wait for a background import
+        if self.burst is None:  # a burst does not live to see a deploy
             load_lazy_modules()
         if self._environment is None:
             self._environment, self._owns_environment = self.app._runtime.acquire(), True

@@ -14,6 +14,10 @@ from rota.stores.sql import queries
 FOLDER = Path(str(files(rota.stores)))
 
 ONLY_SQLITE = {
+    "create_task_index",
+    "drop_task_index",
+    "task_index_status",
+    "first_by_task",
     "chosen_rowids",
     "first_items",
     "first_of_queue",
@@ -35,6 +39,8 @@ ONLY_SQLITE = {
     "has_transfer_lock",
 }
 ONLY_POSTGRES = {
+    "try_lock_indexes_in_transaction",
+    "transactions_before_build",
     "watch",
     "unwatch",
     "notify_channel",

@@ -20,7 +20,7 @@ from rota._utils.alarm import raise_from_handler
 from rota._utils.clock import Micros, monotonic
 from rota._utils.contexts import inherited, mutable
 from rota._utils.fork import exit_forked_child
-from rota._utils.lazy_modules import load_lazy_modules_soon
+from rota._utils.lazy_modules import load_lazy_modules
 from rota._utils.loops import caller_loop
 from rota._utils.os_signals import SAME_REQUEST, TERMINATE, install_handler
 from rota.codec import failure_of, kind_and_message
@@ -257,7 +257,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     for source in preload:
         with suppress(BaseException):  # the task's first job loads it again, and reports the error
             load_task(source)
-    load_lazy_modules_soon()
+    load_lazy_modules()
     with suppress(OSError):  # the worker is gone
         send("ready", "", None)
     while True:
