@@ -79,6 +79,8 @@ if __name__ == "__main__":
     for preloaded in PRELOADED:
         import_module(preloaded)
     import_module("rota._utils.lazy_modules").load_lazy_modules()
+    for name in ("rota.admin", "rota.execution.inline", "rota.execution.eager.jobs"):
+        import_module(name)
     gc.freeze()  # or each fork would copy every page to collect its garbage
     with socket.socket(fileno=int(sys.argv[1])) as connection:
         requested = serve(connection)

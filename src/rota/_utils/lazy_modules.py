@@ -20,8 +20,8 @@ from typing import Any
 
 from rota._utils.fork import in_every_child
 
-_FOR_OPERATORS = ("rota.admin", "rota.rules.explain", "rota.execution.inline", "rota.execution.eager")
-"""The modules for inspecting a store and for running jobs without a worker."""
+_FOR_OPERATORS = ("rota.admin", "rota.app.changes", "rota.rules.explain", "rota.execution.inline", "rota.execution.eager")
+"""The modules for inspecting and changing jobs, and for running jobs without a worker."""
 
 _declared: list[LazyModule] = []
 _importing = threading.RLock()

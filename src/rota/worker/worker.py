@@ -221,9 +221,7 @@ class Worker(Generic[AppT]):
         closed terminal, acts the same way if it would otherwise kill the process. A SIGTERM within five seconds of the first
         signal is ignored.
         """
-        self._owns_process = True
         previous = {number: install_handler(number, self._on_signal) for number in stop_signals()}
-        stop_loading = load_lazy_modules_soon()
         try:
             with noting_arrivals(previous), capturing_prints() if self._keeps_logs else nullcontext():
                 self.start()

@@ -45,6 +45,7 @@ def test_no_sql_folds_case_or_has_a_backslash() -> None:
         "0028_fleets",
         "0033_lasting_keys",
         "0038_owners",
+        "0039_debounce_keys",
     }  # their functions set standard_conforming_strings themselves
     scripts = {name: "\n".join(queries.statements(text)) for _, name, text in queries.migrations("postgres")}
     unsafe = re.compile(r"\\|\b(lower|upper|initcap)\(|\bilike\b|~\*", re.IGNORECASE)
