@@ -12,6 +12,7 @@ import rota
 from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, TIMED_OUT, Attempt, Phase
+from rota.execution.isolation.child import mirror
 from rota.execution.limits.rates import Reservation
 from rota.execution.outcomes import not_started
 from rota.model import Claimed
@@ -55,9 +56,10 @@ def test_one_that_never_started_ends_for_the_reason_of_its_stop(attempt: Attempt
 
 def test_a_wait_in_an_isolated_process_is_noted(attempt: Attempt) -> None:
     before = monotonic()
-    attempt.mirror("awaited_queue", "video")
-    assert attempt.waited_at >= before
-    assert attempt.awaited_queue == "video"
+    mirror(attempt, "awaited_queue", "video")
+    assert attempt.job_wait is not None
+    assert attempt.job_wait.polled_at >= before
+    assert attempt.job_wait.queue == "video"
 
 
 def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> None:
@@ -66,7 +68,7 @@ def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> 
 
 
 @pytest.mark.slow
-def test_no_other_module_assigns_its_fields() -> None:
+def test_another_module_assigns_only_the_fields_of_its_own_feature() -> None:
     package = Path(rota.__file__).parent
     paths = [path for name in ("worker", "execution", "tasks", "django") for path in (package / name).rglob("*.py")]
     assigning = {
@@ -76,4 +78,13 @@ def test_no_other_module_assigns_its_fields() -> None:
         for node in ast.walk(ast.parse(path.read_bytes()))
         if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value).endswith("attempt")
     }
-    assert assigning == {("execution/attempt.py", "waiting_since"), ("execution/perform.py", "flow")}
+    assert assigning == {
+        ("execution/attempt.py", "waiting_since"),
+        ("execution/attempt_error.py", "context"),
+        ("execution/attempt_error.py", "error"),
+        ("execution/batches/items.py", "batch"),
+        ("execution/batches/items.py", "call_log"),
+        ("execution/perform.py", "control"),
+        ("execution/perform.py", "thread_or_task"),
+        ("execution/stacks.py", "stack_sample"),
+    }

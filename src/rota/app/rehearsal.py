@@ -23,6 +23,7 @@ from rota.codec import failure_of
 from rota.errors import NotSupported
 from rota.execution.dependencies import filled_arguments
 from rota.execution.rehearsal import RehearsedAttempt
+from rota.execution.stacks import current_stack
 from rota.execution.steps.unread import Unread, sent_to
 from rota.model import NEVER, Claimed, Filter, JobRow, State
 from rota.model.control import Suspend
@@ -141,7 +142,7 @@ class _Rehearsal:
         thread.start(context, attempt.replay)
         with suppress(Empty):
             return thread.result(limit)
-        where = (attempt.current_stack() or "").strip().splitlines()[-2:]
+        where = (current_stack(attempt) or "").strip().splitlines()[-2:]
         attempt.abort()
         self._hangs[task.name] += 1
         self._close()

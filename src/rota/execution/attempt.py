@@ -3,40 +3,35 @@
 from __future__ import annotations
 
 import logging
-import math
 import threading
 import time
 from _thread import RLock
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextvars import Context, copy_context
+from contextvars import Context
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from msgspec.structs import replace
 
 from rota._introspection.call_sites import CallSite
-from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic, monotonic_ns
-from rota._utils.contexts import detached
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.os_signals import arrived_within, is_terminated
 from rota._utils.threads import in_new_thread
 from rota.errors import LeaseLost
-from rota.execution.attempt_error import NO_ERROR, AttemptError
+from rota.execution.attempt_error import AttemptError, StepTimeout
 from rota.execution.batches.call import BatchCall
-from rota.execution.conflicts import ConflictGuard, EarlierConflicts, Shield
-from rota.execution.limits.rates import NO_UNITS, Reservation, Units, check_spendable
+from rota.execution.conflicts import ConflictGuard, EarlierConflicts, Shield, guard_of
+from rota.execution.limits.rates import NO_UNITS, Reservation, check_spendable
 from rota.execution.limits.start_times import wait_after_resource
 from rota.execution.logs.batch_calls import CallLog
 from rota.execution.logs.capture import AttemptLog
-from rota.execution.stacks import Stack, stack_of
+from rota.execution.stacks import StackSample, keep_stack
 from rota.execution.success import OwnCompletion, success_within
 from rota.execution.versions import pin
 from rota.model import (
-    Again,
     Claimed,
     Completion,
-    Failed,
     Link,
     Outcome,
     Permits,
@@ -44,12 +39,9 @@ from rota.model import (
 )
 from rota.model.control import Abandon, find_job_control
 from rota.model.workflows import version_link
-from rota.rules.batches import is_last_retry, shared_outcome
 from rota.rules.options import timeout_in
-from rota.rules.outcomes import Raised
 from rota.rules.versions import is_newer, newer_job_outcome
 from rota.stores.base import Store, WorkflowStore
-from rota.tasks.events import Event, log_event, logged_job
 from rota.tasks.resources.scope import ResourceScope
 from rota.tasks.resources.work import Work
 from rota.tasks.task import Task
@@ -82,15 +74,13 @@ ENDING_GRACE = 10.0
 _LEASE_CHECK_INTERVAL = 0.05
 _SIGNAL_DELAY = 0.5
 """Seconds by which the worker may notice a signal later than the task's program that got it too."""
-_STALE_STACK = 2.0
-"""Seconds after which the last stack of an isolated process is marked as old."""
 
 
 class Ended(BaseException):
     """Raised in a task whose attempt was interrupted. A framework would report an `Exception` as the task's own failure."""
 
 
-class Overseer(Protocol):
+class Monitor(Protocol):
     """What a running attempt needs of its worker."""
 
     def owns(self, worker: str) -> bool:
@@ -99,6 +89,15 @@ class Overseer(Protocol):
 
     def watch(self, attempt: Attempt) -> None:
         """Enforce the attempt's deadline from now on."""
+
+
+class JobWait(NamedTuple):
+    """A task's last poll for another job in `Job.wait`."""
+
+    queue: str
+    """The queue of the awaited job."""
+    polled_at: float
+    """From `monotonic`."""
 
 
 class Phase(Enum):
@@ -118,16 +117,14 @@ _CLAIMED, _RUNNING = Phase.CLAIMED, Phase.RUNNING  # looking up a member is slow
 class Attempt:
     """The state of a claimed job in a worker: its task, phase, timing, stop request and progress.
 
-    Any thread may read the fields, but only its methods assign them, apart from `flow`. The phase and the stop request change
-    under one lock, so an attempt never begins to run after a stop request. Each feature keeps its state in an object of its
-    own, which is `None` for a job that does not use it.
+    Any thread may read the fields. The phase and the stop request change under one lock, so an attempt never begins to run
+    after a stop request. Each feature keeps its state in an object of its own, which a job without the feature does not create.
+    Only the methods assign the fields, except that `attempt_error`, `stacks`, `batches.items` and `perform` set their own.
     """
 
     __slots__ = (
-        "_guard",
         "_lock",
         "_phase_before",
-        "awaited_queue",
         "batch",
         "call_log",
         "cancel",
@@ -139,29 +136,29 @@ class Attempt:
         "ended",
         "ending_until",
         "error",
-        "flow",
         "interrupted",
         "job",
+        "job_wait",
         "log",
-        "overran",
-        "overseer",
+        "monitor",
         "permits",
         "phase",
         "progress",
         "read_set",
         "reservation",
         "resource_scope",
-        "stack",
+        "stack_sample",
         "start_by",
         "start_error",
         "started",
         "started_at",
         "step_run",
+        "step_timeout",
         "stop",
         "stop_noticed",
         "task",
+        "thread_or_task",
         "units",
-        "waited_at",
         "waiting_since",
         "worker",
         "wrapped",
@@ -194,9 +191,9 @@ class Attempt:
         self.progress: str | None = None
         self.log: AttemptLog | None = None
         """What the task function has logged and printed, if its task keeps that."""
-        self.units: Units | None = None
-        self.stack: tuple[float, Stack] | None = None
-        """The stack that its isolated process last sent, or that it had at its timeout, with the time from `monotonic`."""
+        self.units = NO_UNITS
+        self.stack_sample: StackSample | None = None
+        """The stack that the isolated process last sent, or that the task function had at the timeout."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
         self.started_at = started_at
@@ -207,9 +204,10 @@ class Attempt:
             self.start_by = monotonic() + job.expires_in / SECOND
         self.ended: int | None = None
         self.deadline: float | None = None
+        self.step_timeout: StepTimeout | None = None
         self.ending_until = 0.0
         """When the grace of `claim_end` is over, from `monotonic`. Zero unless the attempt has claimed its end."""
-        self.overseer: Overseer | None = None
+        self.monitor: Monitor | None = None
         self.cancel: Callable[[], object] | None = None
         """Interrupts the task from another thread, if it can be interrupted."""
         self.permits = permits
@@ -225,9 +223,8 @@ class Attempt:
         self.completion: OwnCompletion | None = None
         self.waiting_since = 0.0
         """When the job began to wait for a slot, from `monotonic`."""
-        self.waited_at = -math.inf
-        """When the task last polled for another job in `Job.wait`, from `monotonic`."""
-        self.flow: object = None
+        self.job_wait: JobWait | None = None
+        self.thread_or_task: object = None
         """The asyncio task or thread that calls the task function."""
         self.step_run: step_runner.Steps | None = None
         self.resource_scope: ResourceScope | None = None
@@ -269,43 +266,20 @@ class Attempt:
         """The other items of its batch."""
         return () if self.batch is None else self.batch.others
 
-    @property
-    def shares_last_attempt(self) -> bool:
-        """Whether it leads a call of several items that have no retry left."""
-        return bool(self.others) and is_last_retry(self.job)
-
     def job_as_of_now(self) -> Claimed:
         """Return the job with the time that it has left to start, for another attempt object."""
         return (
             self.job if self.start_by is None else replace(self.job, expires_in=round((self.start_by - monotonic()) * SECOND))
         )
 
-    def lead(self, call: BatchCall[Attempt]) -> None:
-        self.batch, self.call_log = call, CallLog(self, call.others)
-
-    def run_alone(self) -> BatchCall[Attempt]:
-        """Give an item that has no others its call."""
-        self.batch = call = BatchCall(self)
-        return call
-
-    def end_batch(self, outcome: Outcome) -> list[tuple[Attempt, Outcome]]:
-        """Detach the other items of its batch, and return them with their outcomes. `outcome` is this attempt's."""
-        call, self.batch = self.batch, None
-        if call is None:
-            return []
-        if call.costs and self.may_have_run:
-            self.note_spent({**call.costs, **(self.spent or {})})
-        shared, error, ended = shared_outcome(outcome), replace(self.error or NO_ERROR, caught=None, is_shared=True), []
-        for item in call.others:
-            own = call.outcomes.get(item.job.id)
-            if own is None:
-                item.error = error
-            item.started, item.started_at, item.ended, item.wrapped = self.started, self.started_at, self.ended, self.wrapped
-            item.phase, item.context = self.phase, self.context
-            ended.append((item, own or shared))
-        if self.call_log is not None and ended:
-            self.call_log.outcomes = ended
-        return ended
+    def copy_run_from(self, leader: Attempt) -> None:
+        """Take the phase, timing and context of the attempt that ran the task function for this job too."""
+        self.started = leader.started
+        self.started_at = leader.started_at
+        self.ended = leader.ended
+        self.wrapped = leader.wrapped
+        self.phase = leader.phase
+        self.context = leader.context
 
     @property
     def took(self) -> Micros:
@@ -317,65 +291,18 @@ class Attempt:
         """How long the task function may run: the job's own timeout, or else its task's."""
         return self.task.timeout if self.job.context is None else timeout_in(self.job.context, self.task.timeout)
 
-    @property
-    def raised(self) -> Raised | None:
-        return None if self.error is None else self.error.raised
-
-    def keep_error(self, raised: Raised) -> None:
-        """Keep the first failure for the log and the hooks."""
-        if self.raised is None:
-            self.error = replace(self.error or NO_ERROR, raised=raised)
-
-    def keep_context(self) -> None:
-        """Call it in the task's context."""
-        self.context = detached()
-
-    def note_control(self, kind: type[Exception], stack: list[CallSite]) -> None:
-        self.control = kind, stack
-
-    def keep_frames(self, caught: BaseException) -> None:
-        """Leave the variables of the task that raised this until `free_error`."""
-        self.error = replace(self.error or NO_ERROR, caught=caught)
-
-    def log_outcome(self, event: Event, outcome: Outcome) -> None:
-        """Log the event of this attempt's recorded outcome, with the exception if it failed."""
-        token = logged_job.set(self.job)
-        try:
-            if isinstance(outcome, Failed | Again):
-                context = copy_context() if self.context is None else self.context.copy()
-                context.run(logged_job.set, self.job)
-                context.run((self.error or NO_ERROR).log, event, outcome.failure)
-            else:
-                log_event([event])
-        finally:
-            logged_job.reset(token)
-
-    def free_error(self) -> None:
-        """Free the variables of a task that raised. Call it when the log and the hooks have had the exception."""
-        if self.error is not None:
-            self.error = self.error.freed()
-        self.context = None
-
-    @property
-    def spent(self) -> Mapping[str, int] | None:
-        return None if self.units is None else self.units.spent
-
-    @property
-    def paid(self) -> Mapping[str, int] | None:
-        return None if self.units is None else self.units.paid
-
     def spend(self, name: str, units: int) -> None:
-        """Add to `spent`. Raises `ConfigError` unless the task has such a limit."""
+        """Add to `units.spent`. Raises `ConfigError` unless the task has such a limit."""
         check_spendable(self.task, name)
         with _attempts_lock:
-            spent = self.spent or {}
+            spent = self.units.spent or {}
             self.note_spent({**spent, name: spent.get(name, 0) + units})
 
     def note_spent(self, spent: Mapping[str, int]) -> None:
-        self.units = replace(self.units or NO_UNITS, spent=spent)
+        self.units = replace(self.units, spent=spent)
 
     def note_paid(self, paid: Mapping[str, int]) -> None:
-        self.units = replace(self.units or NO_UNITS, paid=paid)
+        self.units = replace(self.units, paid=paid)
 
     def reserve(self, reservation: Reservation) -> None:
         """Set or update the reservation. The wait for its start time does not count toward the timeout."""
@@ -400,10 +327,10 @@ class Attempt:
         with self._lock:
             self.phase = self._phase_before = phase
 
-    def start_clock(self, timed: bool = True, overseer: Overseer | None = None) -> None:
+    def start_clock(self, timed: bool = True, monitor: Monitor | None = None) -> None:
         """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
         self.started = monotonic_ns()
-        self.overseer = overseer
+        self.monitor = monitor
         if timed and (timeout := self.timeout) is not None:
             self.deadline = monotonic() + timeout / SECOND
 
@@ -411,28 +338,20 @@ class Attempt:
         """Give an overdue attempt more time to end."""
         self.deadline = until
 
-    def overrun(self, reason: str, is_saved: bool) -> None:
-        """Time out now, because a sync step has. If that `is_saved` with the step, the job goes on without using an attempt.
-
-        `overran` is unset until then.
-        """
+    def time_out(self, step_timeout: StepTimeout) -> None:
+        """Move the deadline to now, because a sync step has timed out and cannot be stopped alone."""
         if self.ended is None:
-            self.overran = reason, is_saved
+            self.step_timeout = step_timeout
             self.deadline = monotonic()
-            if self.overseer is not None:
-                self.overseer.watch(self)
-
-    @property
-    def step_timeout(self) -> tuple[str, bool] | None:
-        """The arguments of `overrun`, if that was called."""
-        return getattr(self, "overran", None)
+            if self.monitor is not None:
+                self.monitor.watch(self)
 
     @property
     def may_be_overtaken(self) -> bool:
         """Whether a worker may have lost this claim to a later one."""
-        if self.overseer is None:
+        if self.monitor is None:
             return False
-        return self.interrupted or self.ended is not None or not self.overseer.owns(self.worker)
+        return self.interrupted or self.ended is not None or not self.monitor.owns(self.worker)
 
     @property
     def is_terminated(self) -> bool:
@@ -468,8 +387,8 @@ class Attempt:
             return False
         if self.started_at is None:
             self.started_at = self.task.client.app.now() or machine_now()
-        if (mode := self.task.log_mode) != "off" and self.log is None:
-            self.log = AttemptLog(mode)
+        if self.task.log_mode != "off" and self.log is None:
+            self.log = AttemptLog(self.task.log_mode)
         return self.start_error is None
 
     def note_hooks(self) -> None:
@@ -497,7 +416,7 @@ class Attempt:
 
     def is_current(self) -> bool:
         """Return false if the attempt was interrupted. If its lease is in doubt, wait until the heartbeat has settled that."""
-        while not (self.interrupted or self.finished or self.ended or self.overseer is None or self.overseer.owns(self.worker)):
+        while not (self.interrupted or self.finished or self.ended or self.monitor is None or self.monitor.owns(self.worker)):
             time.sleep(_LEASE_CHECK_INTERVAL)
         return not self.interrupted
 
@@ -520,7 +439,7 @@ class Attempt:
         During the grace of `claim_end` this does nothing, unless it is forced or the lease is lost: call it again later.
         """
         if reason == TIMED_OUT:
-            self.keep_stack()
+            keep_stack(self)
         with self._lock:
             if self.ending_until and monotonic() < self.ending_until and not force and reason != LOST:
                 return
@@ -531,22 +450,6 @@ class Attempt:
             cancel()
         if self.resource_scope is not None:
             self.resource_scope.interrupt()
-
-    def current_stack(self) -> str | None:
-        """Return where the task function is, or `None` if that is unknown."""
-        if self.flow is not None:
-            stack = stack_of(self.job.id, self.flow)
-            return None if stack is None else stack.text
-        if self.stack is None:
-            return None
-        at, (text, _) = self.stack
-        age = (monotonic() if self.ended is None else self.ended / 1e9) - at
-        return text if age < _STALE_STACK else f"{text}\n  (as of {age:.0f} s earlier: its process has not replied since)"
-
-    def keep_stack(self) -> None:
-        """Note where the task function is, for the traceback of its timeout."""
-        if self.flow is not None and self.stack is None and (stack := stack_of(self.job.id, self.flow)) is not None:
-            self.stack = monotonic(), stack
 
     def on_interrupt(self, cancel: Callable[[], object] | None) -> None:
         """Set or remove the function that `interrupt` calls."""
@@ -566,7 +469,7 @@ class Attempt:
             return True
         if self.task.at_most_once or self.ending_until or find_job_control(error) is not None:
             return False
-        if self.overseer is not None or self.task.isolated:
+        if self.monitor is not None or self.task.isolated:
             until = self._stop_expected_by(error)
             while not self.must_stop() and monotonic() < until:
                 time.sleep(0.005)
@@ -586,13 +489,12 @@ class Attempt:
         """Forget this progress, unless the task has reported again since it was read, or a shield may have kept it out."""
         if self.call_log is not None and progress is not None:
             self.call_log.progress = progress
-        if self.progress is progress and (self.resource_scope is None or not self._guard.shield.was_up):
+        if self.progress is progress and (self.resource_scope is None or not guard_of(self.resource_scope).shield.was_up):
             self.progress = None
 
     def note_wait(self, queue: str) -> None:
-        """Note that the task is polling for another job, of this queue. `awaited_queue` is unset until then."""
-        self.awaited_queue = queue
-        self.waited_at = monotonic()
+        """Note that the task is polling for another job, of this queue."""
+        self.job_wait = JobWait(queue, monotonic())
 
     @property
     def finishing(self) -> bool:
@@ -619,45 +521,6 @@ class Attempt:
         """Note that the store has committed the completion of `finish_within`."""
         with self._lock:
             self.completion = OwnCompletion(self.result, is_confirmed=True)
-
-    def mirror(self, kind: str, value: Any) -> None:
-        """Apply a change that the attempt's isolated process has reported."""
-        match kind:
-            case "progress":
-                self.progress = value
-            case "spent":
-                self.note_spent(value)
-            case "paid":
-                self.note_paid(value)
-            case "reservation":
-                self.reserve(value)
-            case "stack":
-                self.stack = monotonic(), value
-            case "line" if self.log is not None:
-                self.log.append(*value)
-            case "warning":
-                self.warn(*value)
-            case "completion":
-                self.note_completion(value)
-            case "first":
-                self.count_as_first()
-            case "overrun":
-                self.overrun(*value)
-            case "unstarted":
-                self.did_not_run()
-            case "read_set":
-                self.build_on(*value)
-            case "awaited_queue":
-                self.note_wait(value)
-            case "items" if self.batch is not None:
-                self.batch.outcomes.update(value)
-            case "wrapped":
-                self.wrapped = True
-            case "sentry":
-                with sentry_scope.imported(value):
-                    self.keep_context()
-            case "raised":
-                self.error = replace(self.error or NO_ERROR, remote=value)
 
     def lose_lease(self) -> None:
         """Stop the attempt, because another worker now owns the job."""
@@ -690,8 +553,8 @@ class Attempt:
     def resources(self) -> ResourceScope:
         with _attempts_lock:
             if self.resource_scope is None:
-                self._guard = ConflictGuard(Shield(self), EarlierConflicts(self))
-                work = Work(self, legacy_resources.guess_for, self._before_transaction, guard=self._guard)
+                guard = ConflictGuard(Shield(self), EarlierConflicts(self))
+                work = Work(self, legacy_resources.guess_for, self._before_transaction, guard=guard)
                 self.resource_scope = ResourceScope(work, blocking=not self.task.is_coroutine)
                 if self.interrupted:
                     self.resource_scope.interrupt()
@@ -699,19 +562,11 @@ class Attempt:
 
     @property
     def shield(self) -> Shield:
-        self.resources()
-        return self._guard.shield
+        return guard_of(self.resources()).shield
 
     @property
     def earlier_conflicts(self) -> EarlierConflicts:
-        self.resources()
-        return self._guard.earlier
-
-    def is_conflict(self, error: BaseException) -> bool:
-        """Return whether this error is a conflict after which the whole task may run again."""
-        if self.resource_scope is None:
-            return False
-        return self._guard.is_conflict(error) or (self.step_run is not None and self.step_run._run.conflict is error)
+        return guard_of(self.resources()).earlier
 
     def transaction_store(self) -> tuple[Store | None, Observer | None]:
         """See `rota.tasks.resources.work.Owner`."""

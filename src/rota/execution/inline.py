@@ -19,7 +19,9 @@ from rota._utils.ids import new_id
 from rota._utils.version import __version__
 from rota.execution import starts
 from rota.execution.attempt import Attempt
+from rota.execution.attempt_error import free_error, log_outcome
 from rota.execution.batches.collector import Collector
+from rota.execution.batches.items import begin_batch, end_batch
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.history.recorder import FLUSH_INTERVAL, HistoryRecorder
 from rota.execution.hooks.after import AfterHooks, RestoreContext
@@ -98,8 +100,8 @@ class InlineConfig:
     tasks: Tasks
     queues: Sequence[str] | None
     """`None` means all queues."""
-    """The final states whose jobs are retained."""
     kept: frozenset[State]
+    """The final states whose jobs are retained."""
     clocks: Clocks
     hooks: Hooks
     runtime: Runtime
@@ -214,7 +216,7 @@ def _run_next(config: InlineConfig, worker: str, after: AfterHooks, history: His
         )
     rejected: list[tuple[Attempt, Outcome]] = []
     attempt, outcome = _run_job(config, worker, job, rejected)
-    others = [*attempt.end_batch(outcome), *rejected]
+    others = [*end_batch(attempt, outcome), *rejected]
     events = [_record(config, attempt, outcome, permits, after, history)]
     events += [_record(config, item, own, (), after, history) for item, own in others]
     if outcome is INTERRUPTED:
@@ -234,7 +236,8 @@ def _record(
     store, clocks, job, worker = config.store, config.clocks, attempt.job, attempt.worker
     cooldowns, cooldown = ((), 0) if config.limits is None else config.limits.cooldowns(job, outcome)
     final = starts.final_outcome(attempt, outcome)
-    charges = config.limits.charges(job, attempt.spent, attempt.paid) if config.limits is not None and attempt.spent else ()
+    units = attempt.units
+    charges = config.limits.charges(job, units.spent, units.paid) if config.limits is not None and units.spent else ()
     keep = is_retained(final, attempt.task.kept if attempt.task else kept_of_unknown(store, job.task, config.kept))
     end = Completion(job.id, job.claim, final, attempt.took, keep, permits, cooldowns, cooldown, charges)
     if attempt.log is not None or attempt.call_log is not None:
@@ -249,10 +252,10 @@ def _record(
     if recorded and history is not None:
         history.ended([(attempt, end.outcome)], [end], [job.id])
     event = ended(job, end)
-    attempt.log_outcome(event, end.outcome)
+    log_outcome(attempt, event, end.outcome)
     if recorded and outcome is not INTERRUPTED:
         after.ended(attempt, end.outcome)
-    attempt.free_error()
+    free_error(attempt)
     return event
 
 
@@ -303,7 +306,7 @@ def _run_job(
         collector.claim(config.store, config.clocks.due())
         collector.pay(config.store, config.clocks.due())
         collector.drop_unpaid()
-        attempt.lead(collector.call)
+        begin_batch(collector.call)
         save_call(config.store, attempt)
         rejected += collector.rejected
     if (sent := starts.unrecorded(attempt)) and implements(config.store, "record_starts"):

@@ -15,6 +15,9 @@ from rota.codec import failure_of
 from rota.codec.remote_errors import rebuild_traceback
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import DIVERGED_REASON, LOST, MISSED, MISSED_REASON, SHUTDOWN, TIMED_OUT, Attempt
+from rota.execution.attempt_error import keep_error
+from rota.execution.conflicts import guard_of
+from rota.execution.stacks import current_stack
 from rota.model import (
     Cancelled,
     Cause,
@@ -51,7 +54,7 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
 def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Released | None:
     """If this error is a conflict of the attempt's transaction, and its jobs may run again, end it with that outcome."""
     job, task = attempt.job, attempt.task
-    if not attempt.is_conflict(error) or task.at_most_once or task.client.app.eager:
+    if not _is_conflict(attempt, error) or task.at_most_once or task.client.app.eager:
         return None
     jobs = [each.job for each in (attempt, *attempt.others)]
     max_attempts = min(each.max_attempts for each in jobs)
@@ -64,6 +67,15 @@ def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Rel
     reason = f"its transaction was in conflict with another: {failure_of(error).reason}"
     log.warning("job %s (%s) runs again without using an attempt, because %s", job.id, job.task, reason)
     return Released(reason, wait, cause=Cause.CONFLICT)
+
+
+def _is_conflict(attempt: Attempt, error: BaseException) -> bool:
+    """Return whether this error is a conflict after which the whole task may run again."""
+    if attempt.resource_scope is None:
+        return False
+    if guard_of(attempt.resource_scope).is_conflict(error):
+        return True
+    return attempt.step_run is not None and attempt.step_run._run.conflict is error
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:
@@ -97,12 +109,19 @@ def not_started(attempt: Attempt) -> End:
 
 def timed_out(attempt: Attempt) -> Raised:
     """Return the end of an attempt that exceeded its timeout, or that of a sync step."""
-    reason, is_saved = attempt.step_timeout or (f"timed out after {(attempt.timeout or 0) / SECOND:g} s", False)
-    error = Suspend(0, reason) if is_saved else TimeoutError(reason)
+    step_timeout = attempt.step_timeout
+    error: BaseException
+    if step_timeout is None:
+        error = TimeoutError(f"timed out after {(attempt.timeout or 0) / SECOND:g} s")
+    elif step_timeout.is_saved:
+        error = Suspend(0, step_timeout.reason)
+    else:
+        error = TimeoutError(step_timeout.reason)
     failure = failure_of(error)
-    if attempt.stack is not None:
-        stack = attempt.current_stack() if attempt.flow is None else attempt.stack[1].text
-        error.__traceback__ = rebuild_traceback(attempt.stack[1].frames)
+    if (sample := attempt.stack_sample) is not None:
+        is_isolated = attempt.thread_or_task is None
+        stack = current_stack(attempt) if is_isolated else sample.stack.text
+        error.__traceback__ = rebuild_traceback(sample.stack.frames)
         failure = replace(failure, trace=f"Traceback (most recent call last):\n{stack}\n{failure.trace}")
     return Raised(error, failure)
 
@@ -126,7 +145,7 @@ def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
         failure = item_failure(end.error, end.failure)
         end = end if failure == end.failure else replace(end, failure=failure)
     if isinstance(end, Raised):
-        attempt.keep_error(end)
+        keep_error(attempt, end)
     try:
         if attempt.step_run is not None:
             attempt.step_run.close()

@@ -19,9 +19,10 @@ from rota._utils.threads import current_flow, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost
 from rota.execution.attempt import LOST, MISSED, Attempt
+from rota.execution.attempt_error import keep_context, keep_frames, raised_by
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
-from rota.execution.batches.items import arguments_of, check_results, settle_results
+from rota.execution.batches.items import arguments_of, call_of, check_results, settle_results
 from rota.execution.closing import close_after_return, close_resources
 from rota.execution.dependencies import filled_arguments
 from rota.execution.hooks.before import acall_wrapped, call_wrapped
@@ -62,7 +63,7 @@ async def aperform(attempt: Attempt) -> Outcome:
             return refusal or refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
-        batch = _batch_of(attempt) if task.batching is not None else None
+        batch = call_of(attempt) if task.batching is not None else None
         copies = own_copies() if mutable.get() else None
         try:
             value = await _call(attempt, text, batch, _awrapped)
@@ -80,8 +81,8 @@ async def aperform(attempt: Attempt) -> Outcome:
     except BaseException as error:  # noqa: BLE001  # nor must its cancellation
         return _failed(attempt, error)
     finally:
-        if attempt.step_run is None and attempt.flow is not None:
-            attempt.flow = _ENDED_TASK
+        if attempt.step_run is None and attempt.thread_or_task is not None:
+            attempt.thread_or_task = _ENDED_TASK
         if THREADS_INHERIT:
             leave(attempt)
 
@@ -95,7 +96,7 @@ def _perform(attempt: Attempt) -> Outcome:
             return refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = filled_arguments(task.client, attempt.job)
-        batch = _batch_of(attempt) if task.batching is not None else None
+        batch = call_of(attempt) if task.batching is not None else None
         copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
             value = _call(attempt, text, batch, _wrapped)
@@ -117,10 +118,6 @@ def _perform(attempt: Attempt) -> Outcome:
             leave(attempt)
 
 
-def _batch_of(attempt: Attempt) -> BatchCall[Attempt]:
-    return attempt.batch or attempt.run_alone()
-
-
 def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hooks: Callable[..., object]) -> Any:
     """Make the attempt's job the current one, and call its task function with the arguments in `text`."""
     task, claimed = attempt.task, attempt.job
@@ -128,9 +125,9 @@ def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hook
     if batch is not None:
         args, kwargs = (arguments_of(batch, *kwargs.values()),), {}
     enter(job := CurrentJob(claimed, attempt))
-    attempt.flow = current_flow()
+    attempt.thread_or_task = current_flow()
     if attempt.deadline is not None and sentry_scope.create():
-        attempt.keep_context()  # now, because a thread that times out never reports its failure
+        keep_context(attempt)  # now, because a thread that times out never reports its failure
     if claimed.context is not None:
         task.client.restore_context(claimed.context)
     if task.hooks.has_before:
@@ -152,7 +149,7 @@ async def _keep_start_time(attempt: Attempt, *, blocking: bool) -> None:
     attempt.did_not_run()  # a job that runs at most once is released if it is stopped during the wait
     if not await wait_for_start(attempt, blocking=blocking):
         attempt.request_stop(MISSED)
-    elif attempt.overseer is not None and not attempt.overseer.owns(attempt.worker):
+    elif attempt.monitor is not None and not attempt.monitor.owns(attempt.worker):
         attempt.request_stop(LOST)
     attempt.begin()
     _check_not_stopped(attempt)
@@ -161,7 +158,7 @@ async def _keep_start_time(attempt: Attempt, *, blocking: bool) -> None:
 async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
     """Close the resources of a task that raised. Return whether it did so to continue as new, and if not, end its steps."""
     failure = await close_resources(attempt, error)
-    if attempt.step_run is not None and attempt.flow is not None:
+    if attempt.step_run is not None and attempt.thread_or_task is not None:
         if failure is None and is_continue(error):
             return True
         await attempt.step_run.finish(failure or error, blocking=blocking)
@@ -203,7 +200,7 @@ def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None,
 
 def _note_control(error: Exception, creator: FrameType) -> None:
     if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
-        attempt.note_control(type(error), list(call_sites(creator)))
+        attempt.control = type(error), list(call_sites(creator))
 
 
 observers.append(_note_control)
@@ -217,12 +214,12 @@ def _failed(attempt: Attempt, error: BaseException) -> Outcome:
         and not is_wait(error)
         and not (attempt.wrapped and attempt.context)
     ):
-        attempt.keep_context()
+        keep_context(attempt)
     outcome = conclude(attempt, end)
     if attempt.control is not None and is_wait(error):  # the next run skips the step that has lost the exception
         lost_exceptions.warn_if_lost(attempt, *attempt.control)
-    if isinstance(end, Raised) and attempt.raised is end and end.error.__traceback__ is not None:
-        attempt.keep_frames(error)
+    if isinstance(end, Raised) and raised_by(attempt) is end and end.error.__traceback__ is not None:
+        keep_frames(attempt, error)
     else:
         clear_frames(error)
     return outcome
@@ -308,4 +305,4 @@ def _before_function(attempt: Attempt) -> None:
     if (scope := attempt.resource_scope) is not None:
         scope.kept = frozenset(scope.resources())
     if sentry_scope.create():
-        attempt.keep_context()  # now, while the scope that a hook has opened is current
+        keep_context(attempt)  # now, while the scope that a hook has opened is current

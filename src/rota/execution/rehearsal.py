@@ -8,6 +8,7 @@ from typing import Any, NoReturn, cast
 from rota._utils.write_guard import refusal
 from rota.errors import StoreError
 from rota.execution.attempt import TIMED_OUT, Attempt
+from rota.execution.attempt_error import free_error, raised_by
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.perform import perform
 from rota.execution.steps.rehearsal import Rehearsal
@@ -58,14 +59,15 @@ class RehearsedAttempt(Attempt):
         if self.task.is_coroutine:
             return self._judge(perform_on_loop(self, timed=False, serve_thread=serve_thread))
         outcome = perform(self)
-        if self.raised is not None and isinstance(self.raised.error, KeyboardInterrupt):
+        raised = raised_by(self)
+        if raised is not None and isinstance(raised.error, KeyboardInterrupt):
             raise KeyboardInterrupt
         return self._judge(outcome)
 
     def abort(self) -> None:
         """From another thread, cancel a coroutine, and ask any other task to stop."""
         self.request_stop(TIMED_OUT)
-        if (get_loop := getattr(self.flow, "get_loop", None)) is not None:
+        if (get_loop := getattr(self.thread_or_task, "get_loop", None)) is not None:
             get_loop().call_soon_threadsafe(self.interrupt, TIMED_OUT)
 
     def forbids_commit(self) -> BaseException | None:
@@ -89,8 +91,10 @@ class RehearsedAttempt(Attempt):
         self.finish_within(connection, result)
 
     def _judge(self, outcome: Outcome) -> Finding:
-        steps, error = self._rehearsed, None if self.raised is None else self.raised.error
-        self.free_error()
+        steps = self._rehearsed
+        raised_in_task = raised_by(self)
+        error = None if raised_in_task is None else raised_in_task.error
+        free_error(self)
         failure = outcome.failure if isinstance(outcome, Failed | Again) else None
         if steps.retried is not None and (failure or self._warnings):
             return Finding(Verdict.UNJUDGED, f"its saved steps depend on the step {steps.retried!r}, which is to be retried")

@@ -9,14 +9,18 @@ from collections.abc import Iterator
 from contextlib import ContextDecorator
 from contextvars import Context
 from types import FrameType
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
+from rota._utils.clock import monotonic
 from rota._utils.fork import in_child
 from rota.codec.failures import format_stack
 from rota.codec.remote_errors import Frames, describe_frames
+from rota.model import Claimed
 from rota.tasks.current_job import entered
 
 _MAX_DEPTH = 10_000
+_STALE_STACK = 2.0
+"""Seconds after which the last stack of an isolated process is marked as old."""
 
 
 class Stack(NamedTuple):
@@ -24,6 +28,49 @@ class Stack(NamedTuple):
 
     text: str
     frames: Frames
+
+
+class StackSample(NamedTuple):
+    stack: Stack
+    taken_at: float
+    """From `monotonic`."""
+
+
+class SampledAttempt(Protocol):
+    """What reading a stack needs of `rota.execution.attempt.Attempt`."""
+
+    job: Claimed
+    ended: int | None
+    thread_or_task: object
+    stack_sample: StackSample | None
+
+
+def current_stack(attempt: SampledAttempt) -> str | None:
+    """Return where the attempt's task function is, or `None` if that is unknown."""
+    if attempt.thread_or_task is not None:
+        stack = stack_of(attempt.job.id, attempt.thread_or_task)
+        return None if stack is None else stack.text
+    sample = attempt.stack_sample
+    if sample is None:
+        return None
+    until = monotonic() if attempt.ended is None else attempt.ended / 1e9
+    age = until - sample.taken_at
+    if age < _STALE_STACK:
+        return sample.stack.text
+    return f"{sample.stack.text}\n  (as of {age:.0f} s earlier: its process has not replied since)"
+
+
+def keep_stack(attempt: SampledAttempt) -> None:
+    """Save where a task function of this process is, for the traceback of a timeout. The first sample is kept."""
+    if attempt.thread_or_task is None or attempt.stack_sample is not None:
+        return
+    if (stack := stack_of(attempt.job.id, attempt.thread_or_task)) is not None:
+        note_stack(attempt, stack)
+
+
+def note_stack(attempt: SampledAttempt, stack: Stack) -> None:
+    """Save this stack as where the attempt's task function is now."""
+    attempt.stack_sample = StackSample(stack, monotonic())
 
 
 class _GcPause(ContextDecorator):
@@ -66,15 +113,15 @@ gc_paused = _GcPause()
 
 
 @gc_paused
-def stack_of(job: str, flow: object) -> Stack | None:
+def stack_of(job: str, thread_or_task: object) -> Stack | None:
     """Return the stack of the thread or asyncio task that runs a job, outermost call first, or `None` if it has ended."""
     threads = {ident: outermost_first(frame) for ident, frame in sys._current_frames().items()}
-    if isinstance(flow, threading.Thread):
-        frames = threads.get(flow.ident or 0, [])
+    if isinstance(thread_or_task, threading.Thread):
+        frames = threads.get(thread_or_task.ident or 0, [])
         # The thread may belong to the application, as in `drain`.
         entry = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
         return _described(frames[entry[-1] :]) if entry else None
-    if not (frames := list(_awaiting(flow))):
+    if not (frames := list(_awaiting(thread_or_task))):
         return None
     for calls in threads.values():
         if frames[-1] in calls:  # the coroutine is not suspended, and may be blocking its loop

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from rota.execution.attempt import LOST, Attempt
 from rota.model import Cause, Failed, Failure, Outcome, Released, Start, StartResult
 from rota.model.starts import INTERRUPTED_PREFIX
+from rota.rules.batches import is_last_retry
 from rota.rules.retry.crashes import ALONE_AFTER, losses_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended, refusal
@@ -47,7 +48,7 @@ def unrecorded(attempt: Attempt) -> list[Attempt]:
 
     Items that share their last attempt get none: if one of them kills the worker, the rescue then gives all that attempt back.
     """
-    if attempt.shares_last_attempt:
+    if attempt.others and is_last_retry(attempt.job):
         return []
     return [each for each in (attempt, *attempt.others) if needs_record(each)]
 

@@ -15,6 +15,7 @@ from queue import SimpleQueue
 
 from rota._utils.clock import monotonic
 from rota.execution.attempt import Attempt
+from rota.execution.attempt_error import free_error
 from rota.execution.hooks.after import AfterHooks, has_after_hooks
 from rota.execution.hooks.relay import Notice
 from rota.model import Completion, Lost
@@ -136,7 +137,7 @@ class HookThread:
                         after.lost(event.jobs, self._store, event.remaining(self._app._hooks))
                     else:
                         after.ended(event[0], event[1].outcome)
-                        event[0].free_error()
+                        free_error(event[0])
                 except Exception:
                     log.exception("the hooks of a job could not be called")
                 del event

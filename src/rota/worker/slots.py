@@ -15,6 +15,7 @@ from rota._utils.fork import exit_forked_child
 from rota._utils.wakeup import Wakeup
 from rota.execution.attempt import LOST, MISSED, Attempt, begin_waiting
 from rota.execution.batches.call import BatchCall
+from rota.execution.batches.items import begin_batch, end_batch
 from rota.model import Again, Claimed, Failed, Outcome, Permits, Released, Snoozed, Succeeded
 from rota.rules.batches import LEFT_OUT
 from rota.worker.claim_numbers import REPEATED, ClaimNumbers
@@ -188,7 +189,7 @@ class Slots:
         with self._lock:
             self._outcomes += rejected
             if call.first in self.in_flight:
-                call.first.lead(call)
+                begin_batch(call)
             else:
                 self._outcomes += [(item, LEFT_OUT) for item in call.others]
         self.wakeup.notify()  # also because absorbed jobs no longer count as load
@@ -430,7 +431,7 @@ class Slots:
             self._deferred.discard(attempt)
         self._outcomes.append((attempt, outcome))
         if attempt.batch is not None:
-            self._outcomes += attempt.end_batch(outcome)
+            self._outcomes += end_batch(attempt, outcome)
         return True
 
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import Attempt
+from rota.execution.stacks import current_stack
 from rota.stores.base import Store
 from rota.stores.shared import stacks
 from rota.stores.shared.series import series_table
@@ -39,7 +40,7 @@ class StackRequests:
                 return
             for attempt in attempts:
                 job = next((each.job for each in (attempt, *attempt.others) if each.job.id == wanted.job), None)
-                if job is not None and attempt.ended is None and (text := attempt.current_stack()) is not None:
+                if job is not None and attempt.ended is None and (text := current_stack(attempt)) is not None:
                     stacks.reply(self._table, stacks.Stack(wanted.job, job.claim, now, text))
                     self._served = wanted
         except StoreUnavailable:

@@ -20,7 +20,7 @@ _REPEAT_AFTER = 300.0
 
 def waits_for_job(attempt: Attempt) -> bool:
     """Return whether the attempt's task function is in `Job.wait`."""
-    return monotonic() - attempt.waited_at < _RECENT
+    return attempt.job_wait is not None and monotonic() - attempt.job_wait.polled_at < _RECENT
 
 
 class WaitingSlots:
@@ -43,7 +43,8 @@ class WaitingSlots:
             self._warn("every slot", self._slots.capacity, attempts)
             return
         for queue, slots in self._slots.queue_slots.items():
-            if len(own := [each for each in attempts if each.job.queue == each.awaited_queue == queue]) >= slots:
+            own = [each for each in attempts if each.job_wait is not None and each.job.queue == each.job_wait.queue == queue]
+            if len(own) >= slots:
                 self._warn(f"every slot of the queue {queue}", slots, own)
 
     def _warn(self, which: str, slots: int, attempts: list[Attempt]) -> None:

@@ -62,7 +62,7 @@ def parts(memory):
 
     def begin(earlier=None):
         attempt = Attempt(job, task, worker)
-        attempt.flow = object()
+        attempt.thread_or_task = object()
         return Parts(attempt, {} if earlier is None else earlier.journal.saved)
 
     return begin

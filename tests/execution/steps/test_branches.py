@@ -113,14 +113,14 @@ def job(begin):
 
 
 def test_a_wait_without_company_suspends_at_once(job):
-    assert job.seconds_held("wait", signal(), flow=job.run.attempt.flow) == 0
+    assert job.seconds_held("wait", signal(), flow=job.run.attempt.thread_or_task) == 0
 
 
 @pytest.mark.parametrize(("timeout", "held"), [(None, 60), (1000, 60), (20, 18)])
 @pytest.mark.slow(unless="20-18")
 def test_a_busy_branch_holds_a_wait_for_a_minute_or_until_shortly_before_the_timeout(job, timeout, held):
     job.run.attempt.deadline = timeout and job.stopwatch.seconds + timeout
-    job.run.attempt.flow = threading.current_thread()
+    job.run.attempt.thread_or_task = threading.current_thread()
     assert job.seconds_held("wait", signal()) == pytest.approx(held, abs=0.11)
     assert ["busy outside steps" in each for each in job.warnings] == [True]
 
@@ -212,8 +212,8 @@ def test_the_first_wait_is_woken_by_all_that_can_change_its_decision(job):
 
 
 def test_a_wait_that_parked_alone_looks_again_when_it_gets_company(job):
-    job.enter("step", job.run.attempt.flow)
-    wait = job.park("wait", signal(), flow=job.run.attempt.flow)
+    job.enter("step", job.run.attempt.thread_or_task)
+    wait = job.park("wait", signal(), flow=job.run.attempt.thread_or_task)
     assert pause(wait) is not None
     job.enter("company")
     assert pause(wait) is None
@@ -316,11 +316,11 @@ def test_after_the_tasks_own_error_only_steps_inside_running_ones_begin(job, has
 
 @pytest.mark.parametrize(("caller", "is_new", "raises"), [("main", True, True), ("main", False, False), ("other", True, False)])
 def test_the_main_thread_begins_no_wait_after_a_suspension_that_it_has_not_read(job, caller, is_new, raises):
-    job.run.attempt.flow = threading.current_thread()
+    job.run.attempt.thread_or_task = threading.current_thread()
     job.branches.suspend(job.enter("first", unread := Flow()), sleep(HOUR))
     unread._log_traceback = True
     job.stopwatch.seconds += HOUR
-    call = job.enter("second", job.run.attempt.flow if caller == "main" else threading.Thread())
+    call = job.enter("second", job.run.attempt.thread_or_task if caller == "main" else threading.Thread())
     with pytest.raises(Suspend) if raises else nullcontext():
         job.branches.check_may_wait(call, is_new=is_new)
 
@@ -339,7 +339,7 @@ def test_a_step_that_comes_too_late_gets_another_run_only_if_a_wait_of_another_b
     job, halt, caller, runs_again
 ):
     flows = {name: threading.Thread() for name in ("sibling", "waiter", "main")}
-    job.run.attempt.flow = flows["main"]
+    job.run.attempt.thread_or_task = flows["main"]
     job.branches.suspend(job.enter("wait", flows["waiter"]), suspend := halt())
     with pytest.raises(Suspend):
         job.branches.refuse(job.enter("late", flows[caller]), suspend)
@@ -377,7 +377,7 @@ def test_a_late_step_is_a_reaction_to_the_suspension_if_its_branch_was_waiting_f
         raise suspend
 
     async def main():
-        job.run.attempt.flow = asyncio.current_task()
+        job.run.attempt.thread_or_task = asyncio.current_task()
         waiting = asyncio.create_task(wait())
         await (asyncio.wait([waiting]) if waits_for_it else asyncio.sleep(0))
         with pytest.raises(Suspend):

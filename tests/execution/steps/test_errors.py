@@ -36,7 +36,12 @@ def test_an_error_is_caught_once_code_that_can_have_seen_it_begins_a_step(parts,
     async def scenario():
         failing, sibling = (asyncio.create_task(asyncio.sleep(0)) for _ in range(2))
         run.errors.raised(run.call("charge", failing), OSError())
-        flows = {"same task": failing, "main": run.attempt.flow, "sibling": sibling, "thread": threading.current_thread()}
+        flows = {
+            "same task": failing,
+            "main": run.attempt.thread_or_task,
+            "sibling": sibling,
+            "thread": threading.current_thread(),
+        }
         return run.errors.note(call_by(flows.get(caller) or asyncio.create_task(asyncio.sleep(0))))
 
     assert (asyncio.run(scenario()), ended("charge", 0) in run.journal.saved) == (caught, caught)
@@ -52,7 +57,7 @@ def test_an_unread_error_is_written_once_when_the_task_goes_on_and_is_not_caught
 
     async def scenario():
         await asyncio.wait([task := asyncio.create_task(charge())])
-        writes = [run.errors.note(call_by(run.attempt.flow)) for _ in range(2)]
+        writes = [run.errors.note(call_by(run.attempt.thread_or_task)) for _ in range(2)]
         task.exception()
         return writes
 

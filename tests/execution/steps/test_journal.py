@@ -147,7 +147,7 @@ def test_refused_items_end_the_run_unless_it_has_finished_its_own_job(memory, pa
     run = parts()
     assert finish(memory.store, run.attempt.worker, run.run.job, SUCCEEDED, now=None)
     if finishing:
-        run.attempt.mirror("completion", {run.run.job.id: None})
+        run.attempt.note_completion({run.run.job.id: None})
     streams = Streams(run.run)
     streams.emit("log", 1, None)
     streams.close()

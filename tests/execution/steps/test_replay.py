@@ -58,7 +58,7 @@ def test_a_beginning_is_recorded_once(parts):
 
 def test_steps_from_before_the_run_was_concurrent_get_no_beginning(parts):
     first = parts()
-    first.complete("alone", first.attempt.flow)
+    first.complete("alone", first.attempt.thread_or_task)
     first.complete("other")
     assert began("alone", 0) not in parts(first).journal.replay_state.events[TOP]
 
@@ -133,10 +133,10 @@ def test_the_timeout_grows_with_the_longest_run(parts, stopwatch):
 
 def test_the_scope_of_a_nested_step_is_recorded_once(parts):
     first = parts()
-    first.call("inner", first.attempt.flow, outer := first.call("outer", first.attempt.flow))
+    first.call("inner", first.attempt.thread_or_task, outer := first.call("outer", first.attempt.thread_or_task))
     second = parts(first)
-    assert second.journal.replay_state.inside == {first.call("inner", first.attempt.flow).ended: outer.ended}
-    second.call("inner", second.attempt.flow, second.call("outer", second.attempt.flow))
+    assert second.journal.replay_state.inside == {first.call("inner", first.attempt.thread_or_task).ended: outer.ended}
+    second.call("inner", second.attempt.thread_or_task, second.call("outer", second.attempt.thread_or_task))
     assert second.journal.unwritten() == []
 
 

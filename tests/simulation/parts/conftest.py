@@ -82,7 +82,7 @@ class Parts:
 
     def commit(self, attempt):
         """Finish a job as its task's transaction would."""
-        attempt.mirror("completion", {attempt.job.id: None})
+        attempt.note_completion({attempt.job.id: None})
         self.write(attempt, SUCCEEDED)
 
     def pending_claim(self, size):

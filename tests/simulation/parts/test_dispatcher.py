@@ -69,7 +69,7 @@ def test_a_stopping_worker_ends_only_when_a_lost_outcome_has_been_sent_again(par
 def test_no_outcome_is_written_past_an_open_transaction_which_a_shutdown_awaits_for_two_seconds(parts):
     worker = parts()
     [attempt] = worker.hold()
-    attempt.mirror("completion", {attempt.job.id: None})
+    attempt.note_completion({attempt.job.id: None})
     worker.replies["finish_after"] = Settled(frozenset(), frozenset(), frozenset({attempt.job.id}))
     worker.slots.end(attempt, SUCCEEDED)
     dispatcher, thread = dispatch(worker)

@@ -172,7 +172,7 @@ def test_a_worker_that_is_shut_out_keeps_the_lease_of_its_running_jobs(parts):
 def test_a_lost_job_whose_transaction_has_not_committed_is_stopped(parts):
     worker = parts()
     [attempt] = worker.hold()
-    attempt.mirror("completion", {attempt.job.id: None})
+    attempt.note_completion({attempt.job.id: None})
     worker.take_away(attempt)
     beat(worker)
     assert (attempt.stop, attempt.finished) == (LOST, False)

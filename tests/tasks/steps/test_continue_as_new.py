@@ -316,7 +316,7 @@ def test_a_run_that_has_lost_its_claim_gets_nothing_of_a_later_round(app, read):
         if read == "message":
             job.step("first", str)
         if attempt.job.claim == (2 if read == "message" else 1):  # a wait must have been saved
-            attempt.overseer = Lapsed()
+            attempt.monitor = Lapsed()
             finish(app.store, attempt.worker, attempt.job, Released("frozen"), now=app.now())
             with ThreadPoolExecutor(1) as other:
                 other.submit(app.drain).result()

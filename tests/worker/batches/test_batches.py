@@ -562,8 +562,8 @@ def test_the_dashboard_enqueues_and_edits_one_item(memory):
 def test_an_isolated_batch_that_hangs_is_killed_and_split(monkeypatch):
     start_clock = Attempt.start_clock
 
-    def time_only_what_hangs(attempt, timed=True, overseer=None):
-        start_clock(attempt, timed and any("-1" in each.job.args for each in (attempt, *attempt.others)), overseer)
+    def time_only_what_hangs(attempt, timed=True, monitor=None):
+        start_clock(attempt, timed and any("-1" in each.job.args for each in (attempt, *attempt.others)), monitor)
 
     monkeypatch.setattr(Attempt, "start_clock", time_only_what_hangs)
     with batch_tasks.app as app, working(app, concurrency=1):

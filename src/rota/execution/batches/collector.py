@@ -148,7 +148,7 @@ class Collector:
     def _paid_by(self, attempt: Attempt, costs: Mapping[str, int]) -> dict[str, int]:
         size = self._task.batching.size
         estimates = {name: estimated_cost(costs.get(name, 0), size, burst) for name, burst in self._bursts.items()}
-        return {**estimates, **(attempt.paid or {})}
+        return {**estimates, **(attempt.units.paid or {})}
 
     def _adjust(self, store: Store, payer: Attempt, changes: Mapping[str, int], now: Micros | None) -> dict[str, int]:
         """Return the units that were granted, by limit name."""

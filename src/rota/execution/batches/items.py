@@ -1,16 +1,20 @@
-"""Builds the list that a batch's function gets, and gives each item its part of the result."""
+"""Joins a batch's items in one call, builds the list that the function gets, and gives each item its part of the result."""
 
 from __future__ import annotations
 
 import random
 from typing import Any
 
+from msgspec.structs import replace
+
 from rota.codec import failure_of
 from rota.codec.converters.arrays import is_array_class
 from rota.codec.values import describe_type
 from rota.execution.attempt import SHUTDOWN, Attempt
+from rota.execution.attempt_error import NO_ERROR
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
+from rota.execution.logs.batch_calls import CallLog
 from rota.execution.outcomes import after_conflict, classify_error, conclude, outcome_of
 from rota.execution.success import success_with
 from rota.model import (
@@ -18,8 +22,47 @@ from rota.model import (
     Outcome,
 )
 from rota.model.control import Abandon, find_job_control
-from rota.rules.batches import ROLLED_BACK, is_reordered
+from rota.rules.batches import ROLLED_BACK, is_reordered, shared_outcome
 from rota.rules.outcomes import Raised
+
+
+def begin_batch(call: BatchCall[Attempt]) -> None:
+    """Make the call's first item the leader, whose attempt runs the function for all items."""
+    attempt = call.first
+    call_log = CallLog(attempt, call.others)
+    attempt.batch = call
+    attempt.call_log = call_log
+
+
+def call_of(attempt: Attempt) -> BatchCall[Attempt]:
+    """Return the call that this attempt of a batch task leads. An item without others gets a call of its own."""
+    call = attempt.batch
+    if call is None:
+        call = BatchCall(attempt)
+        attempt.batch = call
+    return call
+
+
+def end_batch(attempt: Attempt, outcome: Outcome) -> list[tuple[Attempt, Outcome]]:
+    """Detach the call from a leader that has ended with `outcome`, and return each other item with its outcome."""
+    call = attempt.batch
+    attempt.batch = None
+    if call is None:
+        return []
+    if call.costs and attempt.may_have_run:
+        attempt.note_spent({**call.costs, **(attempt.units.spent or {})})
+    shared = shared_outcome(outcome)
+    shared_error = replace(attempt.error or NO_ERROR, caught=None, is_shared=True)
+    ended = []
+    for item in call.others:
+        own = call.outcomes.get(item.job.id)
+        if own is None:
+            item.error = shared_error
+        item.copy_run_from(attempt)
+        ended.append((item, own or shared))
+    if attempt.call_log is not None and ended:
+        attempt.call_log.outcomes = ended
+    return ended
 
 
 def arguments_of(call: BatchCall[Attempt], own: object) -> list[object]:

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota.errors import MoveRefused, NotSupported
 from rota.execution.attempt import Attempt
+from rota.execution.attempt_error import free_error, log_outcome
 from rota.execution.eager.workflows import EagerWorkflows
 from rota.execution.hooks.after import AfterHooks
 from rota.execution.inline import perform_inline
@@ -145,10 +146,10 @@ def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, l
     if attempt.finishing and isinstance(outcome, Succeeded):
         outcome = Succeeded(attempt.result)  # as if its transaction had committed
     event = ended(claimed, Completion(claimed.id, 1, outcome, attempt.took))
-    attempt.log_outcome(event, outcome)
+    log_outcome(attempt, event, outcome)
     with AfterHooks(task.hooks, task.client.restore_context) as after:
         after.ended(attempt, Failed(outcome.failure) if isinstance(outcome, Again) else outcome)  # there are no retries
-    attempt.free_error()
+    free_error(attempt)
     return _row(row, attempt, outcome, event, now), _attempts(attempt, outcome, event, now)
 
 

@@ -22,17 +22,20 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
+from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
 from rota._utils.os_signals import is_terminated
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
+from rota.execution.attempt_error import keep_context, keep_remote_error
 from rota.execution.isolation.main import MAY_END, STOP, Interruption, JobRequest, Setting, serve
 from rota.execution.isolation.process_tree import kill_tree, members, terminate_programs
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
 from rota.execution.outcomes import classify_error, conclude, not_started, refusal_to_begin, timed_out
+from rota.execution.stacks import note_stack
 from rota.model import Cause, Failed, Outcome, Released, Succeeded
 from rota.model.starts import INTERRUPTED_PREFIX
 from rota.rules.outcomes import End, Raised
@@ -360,7 +363,7 @@ class Child:
                 outcome: Outcome = payload
                 return outcome
             case _:
-                attempt.mirror(kind, payload)
+                mirror(attempt, kind, payload)
         return None
 
     def _reply_to_ending(self, attempt: Attempt, *, returned: bool) -> None:
@@ -475,3 +478,43 @@ def _describe_exit(code: int | None) -> str:
         return f"was killed by {signal.Signals(-code).name}"
     except ValueError:
         return f"was killed by signal {-code}"
+
+
+def mirror(attempt: Attempt, kind: str, value: Any) -> None:
+    """Apply a change that the attempt's isolated process has reported."""
+    match kind:
+        case "progress":
+            attempt.report_progress(value)
+        case "spent":
+            attempt.note_spent(value)
+        case "paid":
+            attempt.note_paid(value)
+        case "reservation":
+            attempt.reserve(value)
+        case "stack":
+            note_stack(attempt, value)
+        case "line" if attempt.log is not None:
+            attempt.log.append(*value)
+        case "warning":
+            attempt.warn(*value)
+        case "completion":
+            attempt.note_completion(value)
+        case "first":
+            attempt.count_as_first()
+        case "step_timeout":
+            attempt.time_out(value)
+        case "unstarted":
+            attempt.did_not_run()
+        case "read_set":
+            attempt.build_on(*value)
+        case "awaited_queue":
+            attempt.note_wait(value)
+        case "items" if attempt.batch is not None:
+            attempt.batch.outcomes.update(value)
+        case "wrapped":
+            attempt.note_hooks()
+        case "sentry":
+            with sentry_scope.imported(value):
+                keep_context(attempt)
+        case "raised":
+            keep_remote_error(attempt, value)

@@ -27,12 +27,14 @@ from rota.codec import failure_of, kind_and_message
 from rota.codec.remote_errors import describe_error
 from rota.errors import LeaseLost, RotaError
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
+from rota.execution.attempt_error import StepTimeout, free_error, raised_by
 from rota.execution.batches.call import BatchCall
+from rota.execution.batches.items import begin_batch
 from rota.execution.coroutines import perform_on_loop
 from rota.execution.isolation import task_loader
 from rota.execution.isolation.process_tree import lead_tree
 from rota.execution.isolation.task_loader import TaskSource, load_hooks, load_task
-from rota.execution.limits.rates import Reservation, Units
+from rota.execution.limits.rates import NO_UNITS, Reservation, Units
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
@@ -55,7 +57,7 @@ SendMessage = Callable[[str, str, object], None]
 
 Setting = tuple[TaskSource, str, LogSettings, LogMode, StrictSteps]
 """What a process needs to run a job: the task's source, the worker's id and log settings, `job_logs` and `strict_steps`."""
-Pacing = tuple[Reservation | None, Units | None]
+Pacing = tuple[Reservation | None, Units]
 """A job's start time under rate limits, and what it has paid. All processes of a machine share the `monotonic` clock."""
 JobRequest = tuple[Claimed, Setting | None, list[Claimed], object, Pacing]
 """A job, its setting unless that is the previous job's, the other items of its batch, the value for `given`, and its pacing."""
@@ -108,7 +110,6 @@ class _ForwardingAttempt(Attempt):
     __slots__ = ("_interruption", "_pid", "_pipe", "_send", "signalled_at")
 
     progress = _forwarded("progress", None)
-    awaited_queue = _forwarded("awaited_queue", None)
 
     def __init__(
         self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage, pipe: Connection[Any, Any]
@@ -139,7 +140,7 @@ class _ForwardingAttempt(Attempt):
 
     def accept_interruption(self) -> bool:
         """Read the worker's messages, and return whether they announce a signal. Only a signal handler calls this."""
-        if self.flow is None or self.ended is not None or self._interruption is not None or os.getpid() != self._pid:
+        if self.thread_or_task is None or self.ended is not None or self._interruption is not None or os.getpid() != self._pid:
             return False
         while not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
@@ -179,9 +180,14 @@ class _ForwardingAttempt(Attempt):
     def warn(self, message: str, trace: str = "") -> None:
         self._send("warning", self.job.id, (message, trace))
 
-    def overrun(self, reason: str, is_saved: bool) -> None:
+    def note_wait(self, queue: str) -> None:
+        super().note_wait(queue)
+        if queue:
+            self._send("awaited_queue", self.job.id, queue)
+
+    def time_out(self, step_timeout: StepTimeout) -> None:
         if self.ended is None:
-            self._send("overrun", self.job.id, (reason, is_saved))
+            self._send("step_timeout", self.job.id, step_timeout)
 
     @property
     def may_be_overtaken(self) -> bool:
@@ -307,7 +313,7 @@ def _send_stacks(send: SendMessage) -> None:
     pause = threading.Event()  # a task may patch `time.sleep`
     with suppress(OSError):  # the worker is gone
         while not pause.wait(_STACK_INTERVAL):
-            if (attempt := _running) is not None and (stack := stack_of(attempt.job.id, attempt.flow)) is not None:
+            if (attempt := _running) is not None and (stack := stack_of(attempt.job.id, attempt.thread_or_task)) is not None:
                 send("stack", attempt.job.id, stack)
             attempt = None
 
@@ -362,9 +368,9 @@ def _perform(
     while True:
         attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
         attempt.reservation, attempt.units = pacing
-        pacing = None, None  # a replay is not another start
+        pacing = None, NO_UNITS  # a replay is not another start
         if others:
-            attempt.lead(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
+            begin_batch(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
         if job_log is not None:
             attempt.use_log(job_log)
         outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
@@ -382,12 +388,12 @@ def _perform(
         send("unstarted", job.id, None)
     if attempt.wrapped:
         send("wrapped", job.id, None)
-    if attempt.raised is not None:
+    if (raised := raised_by(attempt)) is not None:
         if attempt.context is not None and (details := attempt.context.run(sentry_scope.exported)):
             send("sentry", job.id, details)
         if not attempt.is_terminated:  # the worker has its own error, with the stack at the timeout
-            send("raised", job.id, describe_error(attempt.raised.error))
-        attempt.free_error()
+            send("raised", job.id, describe_error(raised.error))
+        free_error(attempt)
     send("ended", job.id, outcome)
     context.run(stack.close)
 

@@ -14,7 +14,7 @@ from rota._utils.clock import SECOND, monotonic
 from rota._utils.threads import call_blocking, sleep
 from rota.codec import message_of
 from rota.errors import StoreError
-from rota.execution.limits.rates import Reservation
+from rota.execution.limits.rates import Reservation, Units
 from rota.model import Claimed, Reserved
 from rota.rules.limits.admission import HORIZON, RETRY_HORIZON
 from rota.rules.limits.pacing import ClockOffset, tolerance
@@ -34,9 +34,8 @@ class PacedAttempt(Protocol):
     task: Task[..., Any, Any]
     stop: str | None
     reservation: Reservation | None
+    units: Units
 
-    @property
-    def paid(self) -> Mapping[str, int] | None: ...
     def note_paid(self, paid: Mapping[str, int]) -> None: ...
     def reserve(self, reservation: Reservation) -> None: ...
 
@@ -113,7 +112,7 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     assert missed is not None
     assert limits is not None
     partitions = [Partition(name, key) for name, key in missed.rates]
-    costs = {**(limits.costs(job.id, job.task, job.args) or {}), **(attempt.paid or {})}
+    costs = {**(limits.costs(job.id, job.task, job.args) or {}), **(attempt.units.paid or {})}
     try:
         store = extended(app.store)
         if implements(app.store, "adjust_costs") and not missed.is_used:

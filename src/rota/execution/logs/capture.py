@@ -150,9 +150,9 @@ def _current_log() -> AttemptLog | None:
     if (job := running_job()) is None or _passing.on:
         return None
     attempt: Any = attempt_of(job)
-    # An attempt has no flow in the worker of an isolated process, which logs that process's records again.
+    # An attempt has no thread in the worker of an isolated process, which logs that process's records again.
     log: AttemptLog | None = getattr(attempt, "log", None)
-    return None if log is None or not log.captures or attempt.flow is None or attempt.ended is not None else log
+    return None if log is None or not log.captures or attempt.thread_or_task is None or attempt.ended is not None else log
 
 
 def _capture_records() -> None:

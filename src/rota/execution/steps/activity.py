@@ -28,7 +28,7 @@ _MOVED_ON = (AttributeError, LookupError, RuntimeError, TypeError, ValueError)
 
 
 class _Attempt(Protocol):
-    flow: object
+    thread_or_task: object
     task: Task[..., Any, Any]
 
 
@@ -65,7 +65,7 @@ class Activity:
 
     def note_caller(self, flow: object) -> None:
         """Call it from the branch itself. A pool's thread is a branch only while it works for its present future."""
-        if flow is not self._attempt.flow:
+        if flow is not self._attempt.thread_or_task:
             in_thread = is_thread(flow)
             branch = (in_thread and blocking.served_future(outermost_first(sys._getframe()))) or flow
             self._callers.pop(branch, None)
@@ -114,7 +114,7 @@ class Activity:
     def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool, held: Collection[object] = ()) -> _Walk:
         walk = _Walk(self._attempt, waiting, caller, self._is_leftover)
         walk.held = held
-        for branch in chain([self._attempt.flow], reversed(list(self._callers)), walk.threads(), walk.tasks()):
+        for branch in chain([self._attempt.thread_or_task], reversed(list(self._callers)), walk.threads(), walk.tasks()):
             walk.visit(branch)
             if walk.survey.busy_at is not None and not whole:
                 break
@@ -211,7 +211,7 @@ class _Walk:
         frames = self._stack(each)
         # The thread may belong to the application, as in `drain`.
         entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
-        return tuple(frames[entries[-1] if entries and each is self._attempt.flow else 0 :])
+        return tuple(frames[entries[-1] if entries and each is self._attempt.thread_or_task else 0 :])
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
         """Return what must be idle for this to be idle, or `None` if it is busy."""

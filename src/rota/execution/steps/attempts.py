@@ -21,6 +21,7 @@ from rota._utils.clock import SECOND, Micros
 from rota._utils.durations import format_seconds
 from rota._utils.threads import sleep
 from rota.codec import failure_of
+from rota.execution.attempt_error import StepTimeout
 from rota.execution.conflicts import ConflictGuard
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.journal import Journal
@@ -162,7 +163,7 @@ class StepAttempts:
                 self._journal.flush()
                 is_saved = True
             if not run.client.app.eager:
-                run.attempt.overrun(str(error), is_saved)
+                run.attempt.time_out(StepTimeout(str(error), is_saved))
 
         timer = threading.Timer(min(options.timeout / SECOND, threading.TIMEOUT_MAX), copy_context().run, [expire])
         timer.name, timer.daemon = "rota-step-timeout", True

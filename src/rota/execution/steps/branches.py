@@ -190,14 +190,14 @@ class Branches:
     def check_may_wait(self, call: Call, *, is_new: bool) -> None:
         """Raise the suspension in code that has seen it, or may have mistaken the wait that raised it for finished."""
         with self._run.lock:
-            main = self._run.attempt.flow
+            main = self._run.attempt.thread_or_task
             for raised, _ in self._suspended.values():
                 if raised.was_caught(call, main) or (is_new and (call.flow is main or not self._is_sibling(call))):
                     raise raised.error
 
     def refuse(self, call: Call, halt: Halt | Suspend) -> NoReturn:
         """Refuse to start a step after the run has ended. Unless that end caused the call, the next run waits for it, once."""
-        main = self._run.attempt.flow
+        main = self._run.attempt.thread_or_task
         with self._run.lock:
             has_seen = any(each.call.flow is call.flow or each.was_caught(call, main) for each, _ in self._suspended.values())
             if _holds_up(halt) and not has_seen and self._is_sibling(call):
@@ -229,7 +229,7 @@ class Branches:
             flows: set[Any] = self._raising | {call.flow for call in (*self._parked, *self._suspended)}
             flows.update(call.flow for call in self._calls if call.waits or self._run.halt is not None)
         for task in flows:
-            if hasattr(task, "get_loop") and task is not self._run.attempt.flow and task.get_loop() is running_loop():
+            if hasattr(task, "get_loop") and task is not self._run.attempt.thread_or_task and task.get_loop() is running_loop():
                 task.add_done_callback(_read_error)
 
     def _decide(self) -> float | None:

@@ -150,7 +150,7 @@ class Errors:
 
     def note(self, call: Call) -> bool:
         """Queue the errors that the task has caught, now that this call begins. Return whether to write before it goes on."""
-        main, due = self._run.attempt.flow, False
+        main, due = self._run.attempt.thread_or_task, False
         with self._run.lock:
             self._peers = None
             self.latest.pop(call.step, None)

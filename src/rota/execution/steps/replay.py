@@ -59,7 +59,7 @@ class Replay:
         """Find a call's position in the order. `stored` is the name of its value or wait, if that is saved."""
         replay_state = self._journal.replay_state
         with self._run.lock:
-            self._saw_other_flow |= call.flow is not self._run.attempt.flow
+            self._saw_other_flow |= call.flow is not self._run.attempt.thread_or_task
             order, self._began_at = self._order(call.scope), self._run.seconds
             if call.outer is not None and replay_state.inside.get(call.ended) != call.scope and stored is None:
                 replay_state.inside[call.ended] = call.scope
@@ -92,7 +92,7 @@ class Replay:
             # It may hold a thread or a semaphore that the saved steps need, and that the failed try gave back at this point.
             follows_retry = order.is_before(order.head(), self._retried_at)
         was_overtaken = began(call.step, call.tries) in self._journal.replay_state.overtaken
-        if not follows_retry or was_overtaken or call.flow is self._run.attempt.flow:
+        if not follows_retry or was_overtaken or call.flow is self._run.attempt.thread_or_task:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
             return
         with self._run.lock:  # it may instead be the loser of a race, which would now win

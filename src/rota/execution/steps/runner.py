@@ -593,7 +593,7 @@ class Steps:
             self._losers.enter(call)
             self._branches.check_may_wait(call, is_new=stored not in self._journal.saved)
             self._replayed_in_block.clear()
-            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.flow)
+            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
             saved_turn = replay.turn if races else self._saved_turn  # the loser of a race of signals may be received again
             error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
             if call.event is not None and replay.is_superseded(call):  # the outcome is that of a later call

@@ -121,7 +121,7 @@ class LimitRegistry:
         return {name: size.span(cost) for name, cost in costs.items() if isinstance(size := self._declared[name].size, Rate)}
 
     def charges(self, job: Claimed, spent: Mapping[str, int], paid: Mapping[str, int] | None = None) -> tuple[Charge, ...]:
-        """Return `Completion.charges` for an attempt that reported these units, by limit name. See `Attempt.paid`."""
+        """Return `Completion.charges` for an attempt that reported these units, by limit name. See `Units.paid`."""
         partitions, costs = self.instances(job.id, job.task, job.args), self.costs(job.id, job.task, job.args)
         self.key_errors.pop(job.id, None)
         return tuple(

@@ -9,6 +9,7 @@ from contextlib import suppress
 from rota._utils.clock import monotonic_ns
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import DIVERGED_REASON, LOST, Attempt
+from rota.execution.attempt_error import free_error, log_outcome
 from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.starts import final_outcome
 from rota.model import (
@@ -140,7 +141,7 @@ class Completer:
     def completion(self, attempt: Attempt, outcome: Outcome) -> Completion:
         """Return the store record for an attempt's outcome."""
         job = attempt.job
-        if isinstance(outcome, Succeeded) and (attempt.units is None or not attempt.spent):
+        if isinstance(outcome, Succeeded) and not attempt.units.spent:
             keep = State.SUCCEEDED in attempt.task.kept if attempt.task.retention else self._keeps_successes
             return Completion(job.id, job.claim, outcome, attempt.took, keep, attempt.permits)
         outcome = final_outcome(attempt, outcome)
@@ -148,7 +149,7 @@ class Completer:
         cooldown = None if limits is None else limits.cooldowns(job, outcome)
         cooldown_partitions, cooldown_duration = cooldown or ((), 0)
         kept = attempt.task.kept if attempt.task else kept_of_unknown(self._store, job.task, self._app._settings.kept)
-        spent = attempt.spent
+        spent = attempt.units.spent
         if attempt.reservation is not None and not attempt.may_have_run and isinstance(outcome, Released | Cancelled):
             # A later refund could return units that have been replenished and that another job has taken.
             spent = dict.fromkeys(attempt.reservation.paid(HORIZON), 0) | dict(spent or {})
@@ -161,7 +162,7 @@ class Completer:
             attempt.permits,
             cooldown_partitions,
             cooldown_duration,
-            limits.charges(job, spent, attempt.paid) if limits is not None and spent else (),
+            limits.charges(job, spent, attempt.units.paid) if limits is not None and spent else (),
             slack_of(job, outcome) if attempt.error is not None and attempt.error.is_shared else 0,
         )
 
@@ -222,14 +223,14 @@ class Completer:
                     completion.id,
                     attempt.job.task,
                 )
-                attempt.free_error()
+                free_error(attempt)
                 continue
             if not quiet or not isinstance(
                 completion.outcome, Succeeded
             ):  # building an event costs more than the rest of a small job
-                attempt.log_outcome(events.ended(attempt.job, completion), completion.outcome)
+                log_outcome(attempt, events.ended(attempt.job, completion), completion.outcome)
             if not (hooked and self._hooks.ended(attempt, completion)) and attempt.error is not None:
-                attempt.free_error()
+                free_error(attempt)
 
     def _written_before(self, outcomes: list[EndedAttempt], counted: frozenset[str]) -> frozenset[str]:
         """Return the ids of jobs whose outcome was written by an earlier request that lost its reply."""

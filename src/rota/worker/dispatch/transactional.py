@@ -130,7 +130,7 @@ class TransactionalCompletions:
 
 def _needs_no_write(attempt: Attempt, outcome: Outcome) -> bool:
     """Return whether the success is known to be committed, and leaves nothing to release or to charge."""
-    return attempt.finished and isinstance(outcome, Succeeded) and not (attempt.permits or attempt.spent)
+    return attempt.finished and isinstance(outcome, Succeeded) and not (attempt.permits or attempt.units.spent)
 
 
 def is_finished(store: Store, attempt: Attempt) -> bool:

@@ -92,7 +92,7 @@ class Pacer:
         missed = attempt.reservation
         if missed is not None:
             self._retried += 1
-            attempt.note_paid({name: units for name, units in (attempt.paid or {}).items() if name in missed.kept})
+            attempt.note_paid({name: units for name, units in (attempt.units.paid or {}).items() if name in missed.kept})
         reservation = reservation_for(attempt.job, reserved, self._offset, self._limits, missed)
         attempt.reserve(reservation)
         return reservation.start_at - self._preparations[attempt.job.task].lead
