@@ -287,8 +287,9 @@ def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, ki
 @pytest.mark.slow(unless="max.*thread|once.*coroutine")
 @pytest.mark.full(unless="sqlite|once.*thread")
 def test_a_job_that_misses_its_time_keeps_no_recorded_start(
-    app: Rota, ledger: Path, kind: str, options: dict[str, Any]
+    app: Rota, ledger: Path, kind: str, options: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("rota.execution.limits.start_times._reserve_again", lambda _: False)  # no other start time is free
     stalls = [0.4]
     observe(app, lambda: time.sleep(stalls.pop() if stalls else 0))
     paced(app, kind, "1/s", **options)
@@ -300,11 +301,10 @@ def test_a_job_that_misses_its_time_keeps_no_recorded_start(
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.slow
-def test_an_isolated_job_is_released_until_the_slow_write_is_usual(store_url: str, ledger: Path) -> None:
+def test_an_isolated_job_starts_once_although_every_write_makes_it_late(store_url: str, ledger: Path) -> None:
     limited_once_tasks.app.url = store_url
     with limited_once_tasks.app as app:
         observe(app, lambda: time.sleep(0.2))
         job = app.send("paced process", str(ledger))
         with working(app):
             assert (job.wait(60).status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
-        assert app.store.attempts(job.id)[0].outcome == "released"

@@ -7,6 +7,7 @@ import threading
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from rota import ArgumentsError, ConfigError, Limit, Rota, current_job
 from rota.execution.attempt import SHUTDOWN, Attempt
@@ -281,17 +282,17 @@ def test_shutdown_before_a_start_refunds_a_cost_that_refills_slowly(
     assert [row.used for row in app.store.rooms()] == [used]
 
 
-@pytest.mark.parametrize("max_attempts", [1, 2], ids=["released", "reserved-again"])
+@pytest.mark.parametrize("max_attempts", [1, 2], ids=["in-its-slot", "before-its-slot"])
 def test_job_that_misses_its_start_under_one_rate_pays_a_slower_one_once(
     app: Rota, monkeypatch: pytest.MonkeyPatch, max_attempts: int
 ) -> None:
     check, missed = Slots.check_lease, []
 
-    def miss_once(slots: Slots, attempt: Attempt, extra_tolerance: float = 0.0) -> None:
+    def miss_once(slots: Slots, attempt: Attempt) -> None:
         if not missed and (max_attempts > 1 or attempt.start_recorded):
             missed.append(attempt)
-            extra_tolerance = -60
-        check(slots, attempt, extra_tolerance)
+            attempt.reserve(replace(attempt.reservation, start_by=0.0))
+        check(slots, attempt)
 
     monkeypatch.setattr(Slots, "check_lease", miss_once)
     tokens = Limit("1/d", name="tokens", burst=100, cost=lambda size: size)

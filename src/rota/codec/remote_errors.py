@@ -6,7 +6,6 @@ same type name, message, frames and cause, which is what error trackers read.
 
 from __future__ import annotations
 
-import sys
 from collections import deque
 from collections.abc import Iterable
 from functools import lru_cache
@@ -96,8 +95,9 @@ def _stand_in_class(module: str, name: str) -> type[Exception]:
 
 
 def _frame(module: str, file: str, function: str, line: int) -> FrameType:
-    code = (lambda: sys._getframe()).__code__.replace(  # its code object is the template
+    """Return the frame of a generator that never starts. A function's frame would keep its callers and their variables."""
+    code = (lambda: (yield)).__code__.replace(  # its code object is the template
         co_filename=file, co_name=function, co_qualname=function, co_firstlineno=max(line, 0)
     )
-    frame: FrameType = FunctionType(code, {"__name__": module, "sys": sys})()
+    frame: FrameType = FunctionType(code, {"__name__": module})().gi_frame
     return frame

@@ -54,7 +54,6 @@ JOB = record(
     finished_at=nullable(TIME),
     expires_at=nullable(TIME),
     debounce=nullable(record(replaced=INTEGER, max_run_at=nullable(TIME))),
-    superseded_by=nullable(TEXT),
     took=nullable(NUMBER),
     reason=nullable(TEXT),
     result=ANY,
@@ -67,6 +66,7 @@ JOB = record(
     halt=BOOLEAN,
     fair=nullable(TEXT),
     version=INTEGER,
+    superseded_by=nullable(TEXT),
 )
 
 _PROBLEM = record(type=TEXT, title=TEXT, status=INTEGER, detail=TEXT)

@@ -345,7 +345,8 @@ def test_a_call_pays_for_its_own_items_before_it_starts(app):
     assert [round(row.used) for row in app.store.rooms()] == [100]
 
 
-def test_the_items_of_a_call_that_misses_its_start_are_released_for_that_reason(memory, caplog):
+def test_the_items_of_a_call_that_misses_its_start_are_released_for_that_reason(memory, caplog, monkeypatch):
+    monkeypatch.setattr("rota.execution.limits.start_times._reserve_again", lambda _: False)  # no other start time is free
     calls, stalls = [], [1.0]
 
     def cost(number):
