@@ -81,8 +81,10 @@ def _count_interrupted(store: Store, jobs: Sequence[JobRow]) -> int:
 
 def _waiting_followers(store: Store, jobs: Sequence[JobRow]) -> int:
     flows, ids = extended(store), [job.id for job in jobs if not job.state.final]
+    if not ids:
+        return 0
     found: set[str] = set()
-    for parent in flows.followed(ids) if ids else ():
+    for parent in flows.followed(ids):
         if len(found) < _MAX_FOLLOWERS:
             found.update(flows.followers(parent, _MAX_FOLLOWERS - len(found)))
     return sum(not job.state.final for job in previews(store).get(list(found.difference(ids)))) if found else 0

@@ -226,8 +226,9 @@ def _pause(
 
 def resume(store: Store, queue: str, now: Micros | None) -> bool:
     """Resume a queue, and return whether it was paused. Raises `ConfigError` for an invalid name."""
+    names = (ALL_QUEUES, EVERY) if queue == EVERY else (check_name("queue", queue),)  # earlier releases stored `EVERY`
     was_paused = False
-    for name in (ALL_QUEUES, EVERY) if queue == EVERY else (check_name("queue", queue),):  # earlier releases stored `EVERY`
+    for name in names:
         record_resume(store, name, now)
         was_paused |= store.resume(name, now)
     return was_paused

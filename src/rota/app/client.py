@@ -380,9 +380,10 @@ class Client:
             raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
         self._join_test(known)
         found = self.app.store.get(known) if known else []
-        for row in found if committed else ():
-            if not row.state.final:
-                self._check_can_end(row.id)
+        if committed:
+            for row in found:
+                if not row.state.final:
+                    self._check_can_end(row.id)
         return found
 
     def _check_can_end(self, id: str) -> None:

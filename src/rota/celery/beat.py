@@ -77,8 +77,9 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
             log.warning("a run of the beat entry %s is left to its job %s: %r", scheduled[0], job.id, error)
 
     task = rota._own_task(send, name=_TASK, priority=_PRIORITY)
-    for name, entry in entries.items() if queue is not None else ():
-        task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
+    if queue is not None:
+        for name, entry in entries.items():
+            task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
     if rota._schedule_registry is not None:
         rota._schedule_registry.on_run = send_at_once
 

@@ -115,10 +115,11 @@ def _on_scratch_store(celery: Any) -> Iterator[None]:
         stack.callback(client(url, Settings().max_payload).close)
         names = ("CELERY_BROKER_URL", "CELERY_BROKER_READ_URL", "CELERY_BROKER_WRITE_URL")
         stack.enter_context(patch.dict(os.environ, dict.fromkeys(names, PREFIX + url)))
-        for name in ("CELERY_BROKER_URL", "BROKER_URL") if settings is not None and settings.configured else ():
-            if hasattr(settings, name):
-                stack.callback(setattr, settings, name, getattr(settings, name))
-                setattr(settings, name, PREFIX + url)
+        if settings is not None and settings.configured:
+            for name in ("CELERY_BROKER_URL", "BROKER_URL"):
+                if hasattr(settings, name):
+                    stack.callback(setattr, settings, name, getattr(settings, name))
+                    setattr(settings, name, PREFIX + url)
         yield
 
 

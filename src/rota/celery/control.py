@@ -161,9 +161,10 @@ class Control:
         started = {each["id"] for _, each in self.jobs([State.RUNNING])}
         app = apps_at(self._url)[0]
         backend = app.backend if store_url(app.conf.broker_write_url) == self._url else None
-        for id in ids if backend is not None and not isinstance(backend, DisabledBackend) else ():
-            if id not in started and app.backend.get_state(id) in (states.PENDING, states.RETRY):
-                app.backend.mark_as_revoked(id, reason="revoked")
+        if backend is not None and not isinstance(backend, DisabledBackend):
+            for id in ids:
+                if id not in started and app.backend.get_state(id) in (states.PENDING, states.RETRY):
+                    app.backend.mark_as_revoked(id, reason="revoked")
         return lambda _: {"ok": f"tasks {', '.join(ids)} flagged as revoked"}
 
     def _revoke_by_stamped_headers(self, arguments: Mapping[str, Any]) -> Reply:
@@ -182,10 +183,11 @@ class Control:
         terminate, signal = arguments.get("terminate"), arguments.get("signal") or "TERM"
         number = signals.signum(signal)
         revocations_at(self._url).add(keys)
-        for job, found in list(self.jobs([State.RUNNING])) if terminate else ():
-            if not set(keys).isdisjoint(keys_of(Message.of(found))):
-                values_at(self._url).set(f"signal:{job.id}", b"%d" % number, _MARKS_KEPT)
-                job.cancel()
+        if terminate:
+            for job, found in list(self.jobs([State.RUNNING])):
+                if not set(keys).isdisjoint(keys_of(Message.of(found))):
+                    values_at(self._url).set(f"signal:{job.id}", b"%d" % number, _MARKS_KEPT)
+                    job.cancel()
 
     def _revoked(self, _: Mapping[str, Any]) -> Reply:
         ids = revocations_at(self._url).recent()

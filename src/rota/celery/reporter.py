@@ -252,8 +252,9 @@ def revoke(request: Any, *, terminated: bool = False, expired: bool = False) -> 
     """Store a revocation and send its signal. Unlike Celery's worker, also revoke the rest of the task's chain."""
     backend, context = request.task.backend, request._context
     error = TaskRevokedError("terminated" if terminated else "expired" if expired else "revoked")
-    for id in _task_ids(context.chain or ()) if request.store_errors else ():
-        backend.store_result(id, error, states.REVOKED)
+    if request.store_errors:
+        for id in _task_ids(context.chain or ()):
+            backend.store_result(id, error, states.REVOKED)
     options = {"store_result": request.store_errors, "call_errbacks": False, "state": states.REVOKED}
     backend.mark_as_failure(request.id, error, request=context, **options)
     how = {"terminated": terminated, "signum": 9 if terminated else None, "expired": expired}

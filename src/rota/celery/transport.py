@@ -58,7 +58,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
                 Producer(self).publish(reply, serializer=_serializer(content[0]), headers=ticket, **command["reply_to"])
         elif "task" not in headers and self._has_events(exchange):
             events = serialization.loads(body, *content, accept=[content[0]])
-            for event in events if isinstance(events, list) else [events]:
+            if not isinstance(events, list):
+                events = [events]
+            for event in events:
                 event_log.sender_at(self._url).send(event)
         else:
             # This process has just serialized the body, so it may read it.

@@ -78,8 +78,10 @@ _encode = msgspec.json.Encoder(enc_hook=encode_hook).encode
 
 
 def _find_unencodable(value: object, path: str, error: BaseException) -> tuple[str, object, BaseException]:
-    # These are encoded as a whole, so their fields need no JSON form of their own.
-    for step, part in () if is_model(type(value)) or registration_of(value) else children(value):
+    """Return the path, the value and the error of the innermost part that cannot be encoded."""
+    if is_model(type(value)) or registration_of(value):
+        return path, value, error  # encoded as a whole, so the fields need no JSON form of their own
+    for step, part in children(value):
         try:
             _encode({part: None} if step.startswith("[key ") else part)
         except RecursionError:

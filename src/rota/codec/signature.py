@@ -257,8 +257,9 @@ class Signature:
     def _encode_bound(self, schema: ArgumentSchema, arguments: dict[str, Any], limit: int) -> str:
         if "*" in arguments.get(self._varkw(schema), {}):
             raise ArgumentsError(f"{self._name}: the argument name '*' is reserved for positional arguments: rename it")
-        for name in schema.unfilled - arguments.keys() if schema.unfilled else ():
-            self._warn_of_unfilled(schema, name)
+        if schema.unfilled:
+            for name in schema.unfilled - arguments.keys():
+                self._warn_of_unfilled(schema, name)
         for name in filter(arguments.__contains__, schema.converters):
             raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}")
             unpack = _UNPACK.get(schema.signature.parameters[name].kind)

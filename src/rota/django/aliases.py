@@ -169,8 +169,9 @@ class Alias:
                 if app.tasks.pop(name).limits:
                     limited = [task for task in app.tasks.values() if task.limits]
                     app._limit_registry = registry = LimitRegistry() if limited else None
-                    for task in limited if registry else ():
-                        registry.add(task)  # type: ignore[union-attr]
+                    if registry:
+                        for task in limited:
+                            registry.add(task)
 
     def _own_app(self) -> Rota:
         if self._project_app is None:

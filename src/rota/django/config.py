@@ -133,7 +133,9 @@ class Config:
         yield from unknown_options(self.where("defaults"), self.defaults, TASK_OPTIONS)
         for section, known in (("tasks", _ENTRY_OPTIONS), ("schedules", SCHEDULE_OPTIONS)):
             entries = self.options.get(section)
-            for name, entry in entries.items() if isinstance(entries, Mapping) else ():
+            if not isinstance(entries, Mapping):
+                continue
+            for name, entry in entries.items():
                 if isinstance(name, str) and isinstance(entry, Mapping):
                     yield from unknown_options(self.where(section, name), entry, known)
                 else:

@@ -93,7 +93,9 @@ def _postgres_url(settings: Mapping[str, Any]) -> str:
 def _first_schema(options: str) -> str | None:
     """Return the schema in which Django creates its tables, if the connection's options set a search path."""
     paths = _SEARCH_PATH.findall(options)
-    for entry in re.sub(r"\\(.)", r"\1", paths[-1]).split(",") if paths else ():
+    if not paths:
+        return None
+    for entry in re.sub(r"\\(.)", r"\1", paths[-1]).split(","):
         name = entry.strip()
         name = name[1:-1].replace('""', '"') if name.startswith('"') else name.lower()
         if name not in ("", "$user", "pg_catalog", "pg_temp"):

@@ -48,7 +48,8 @@ def dashboard(
     if not request.user.is_authenticated:
         return _redirect_to_login(request)
     role = _role_of(request.user)
-    for site in _guarding_sites(request.user) if admin_sites is None else admin_sites:
+    sites = _guarding_sites(request.user) if admin_sites is None else admin_sites
+    for site in sites:
         if (response := site.admin_view(_admitted, cacheable=True)(request)).status_code != HTTPStatus.NO_CONTENT:
             return response
     try:

@@ -55,8 +55,9 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
     if id is not None and context.grant.scopes("key"):
         id = scoped_name(context.grant, check_name("message id", id))
     unfinished = Filter(tuple(state for state in State if state not in FINAL), task=task.name, key=new.key)
-    for holder in [] if app.eager else app.store.find(unfinished, 1):
-        refuse_mismatch(check_message(app.store, holder.id, call.name, text, id))
+    if not app.eager:
+        for holder in app.store.find(unfinished, 1):
+            refuse_mismatch(check_message(app.store, holder.id, call.name, text, id))
     job = task.client.post_to_key(new, (call.name, raw_json(text), id), call.id_until, None)
     if job is not None and not app.eager:
         context.audit("post", f"posted a message {call.name!r} to job {job.id}", [job.id])

@@ -168,7 +168,8 @@ class _Reader:
 
     def _update(self, query: Query, row: JobRow) -> Update:
         update, after = Update(row), dict(query.after)
-        for name in self._streams_of(row) if query.streams is None else query.streams:
+        streams = self._streams_of(row) if query.streams is None else query.streams
+        for name in streams:
             reader = StreamReader(self._client.link_store, row.id, name, Any, after.get(name, 0))
             update.items += [(name, item) for item in reader.read()]
             update.more |= reader.more

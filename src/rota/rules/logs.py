@@ -118,8 +118,10 @@ def lines_of(rows: Iterable[LogRow], after: tuple[int, int] = (0, 0)) -> list[Lo
     """Decode the lines that follow `after`, a run and a line's number. A note stands in for those that were omitted."""
     lines = []
     for row in rows:
+        if row.claim < after[0]:
+            continue
         last = after[1] if row.claim == after[0] else 0
-        for number, at, level, logger, text in _decode(row.data) if row.claim >= after[0] else ():
+        for number, at, level, logger, text in _decode(row.data):
             if (omitted := number - last - 1) > 0:
                 note = f"{omitted:,} {'line' if omitted == 1 else 'lines'} omitted"
                 lines.append(LogLine(to_datetime(at), "WARNING", "rota", note, row.attempt, row.claim, number - 1))

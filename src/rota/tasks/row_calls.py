@@ -81,7 +81,9 @@ class RowCalls:
         try:
             return self._job_of(record, cells)
         except ArgumentsError:
-            for name, column in () if record else columns.items():
+            if record:
+                raise
+            for name, column in columns.items():
                 if column != name and (kind := self._cell_type(name, False)):  # the task's error names only the parameter
                     kind.check(cells[name], column)
             raise

@@ -631,8 +631,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         if soft_timeout is not None:
             self.entry_point = with_soft_timeout(self.entry_point or function, soft_timeout)
         # With these, `inspect` and the decorators that rely on it see the function's parameters, and whether it is async.
-        for attribute in ("__code__", "__defaults__", "__kwdefaults__") if inspect.isfunction(function) else ():
-            setattr(self, attribute, getattr(function, attribute))
+        if inspect.isfunction(function):
+            for attribute in ("__code__", "__defaults__", "__kwdefaults__"):
+                setattr(self, attribute, getattr(function, attribute))
         with suppress(Exception):  # since Python 3.14, reading the annotations evaluates them
             self.__annotations__ = function.__annotations__
         self.is_method = is_unbound_method(function)

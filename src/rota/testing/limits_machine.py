@@ -307,10 +307,11 @@ class LimitsMachine(RuleBasedStateMachine):
             if permits:
                 self.permits[claimed.id] = permits
             entered.update(needs)
-        for partition, count in entered.items() if at_once is not None else ():
-            size = sizes[partition.limit]
-            ahead = size.most // 2 - before[partition] if isinstance(size, Concurrency) else 0
-            assert count - max(0, ahead) <= (at_once or 0), f"too many jobs were prefetched in {partition}"
+        if at_once is not None:
+            for partition, count in entered.items():
+                size = sizes[partition.limit]
+                ahead = size.most // 2 - before[partition] if isinstance(size, Concurrency) else 0
+                assert count - max(0, ahead) <= (at_once or 0), f"too many jobs were prefetched in {partition}"
         return found
 
     def _assert_blocked(self, row: JobRow, found: AdmissionResult, sizes: Mapping[str, Size]) -> None:

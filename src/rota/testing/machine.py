@@ -273,8 +273,9 @@ class StoreMachine(RuleBasedStateMachine):
         keys = [key for key in before.values() if key is not None]
         if transition is Transition.RETRY and len(keys) != len(set(keys)):
             ids = ids[:1]  # which of two jobs with one key is retried is the store's choice
-        for id in ids if transition in (Transition.RETRY, Transition.DELETE) else ():
-            self.ended.pop(id, None)
+        if transition in (Transition.RETRY, Transition.DELETE):
+            for id in ids:
+                self.ended.pop(id, None)
         assert self.store.change(transition, ids, now=self.now) == self.model.change(transition, ids, self.now)
 
     @precondition(lambda self: self.sent)

@@ -112,9 +112,10 @@ def check(
     if registry is not None:  # a schedule whose end has passed needs no worker to register it
         unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
         declared -= {key for key in unseen if new_schedule(key[0], registry.entries[key].cron, "", current).ended}
-    for row in schedules if max_wait.by_queue else ():
-        if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
-            queues.setdefault((row.task, row.name), defaults.queue)
+    if max_wait.by_queue:
+        for row in schedules:
+            if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
+                queues.setdefault((row.task, row.name), defaults.queue)
     locked: dict[tuple[str, str], list[Micros]] = {}
     late = [count for count in due_counts(counts, current) if max_wait.is_exceeded(count.queue, current - count.oldest)]
     if late:

@@ -122,7 +122,9 @@ def _check_features(source: Endpoint, target: Endpoint) -> None:
     if not implements(target.store, "prune_tasks") and extended(source.store).retentions():
         raise NotSupported(f"{target.location} does not support a retention for one task: move to another store")
     lacking = [each for method, each in _FEATURES.items() if not implements(target.store, method)]
-    for page in source.pages() if lacking else ():
+    if not lacking:
+        return
+    for page in source.pages():
         for name, uses in lacking:
             if (found := next(filter(uses, page), None)) is not None:
                 raise NotSupported(

@@ -190,10 +190,11 @@ class Record(Converter):
             if field.name in given
         }
         rebuilt = self._build(given, path)  # the constructor may reject or change values
-        for name, item in () if self._is_dict else given.items():
-            other = getattr(rebuilt, name, None)
-            if other is not item and (loss := find_loss(item, other, f"{path}.{name}")):
-                raise roundtrip_error(loss)
+        if not self._is_dict:
+            for name, item in given.items():
+                other = getattr(rebuilt, name, None)
+                if other is not item and (loss := find_loss(item, other, f"{path}.{name}")):
+                    raise roundtrip_error(loss)
         orm_rows.warn_if_row_class(self._cls, path)
         return dumped
 

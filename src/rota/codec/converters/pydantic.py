@@ -63,7 +63,9 @@ class Pydantic(Converter):
             check_instance(value, getattr(self._cls, "__pydantic_generic_metadata__", {}).get("origin") or self._cls, path)
         errors = []
         # A field's alias for output may differ from its alias for input, and a custom serializer may need every field.
-        for exclude in (unset, None) if (unset := _unset_defaults(value)) else (None,):
+        unset = _unset_defaults(value)
+        exclusions = (unset, None) if unset else (None,)
+        for exclude in exclusions:
             for by_alias in (True, False):
                 try:
                     return self._dump(value, path, by_alias, exclude)
@@ -151,7 +153,8 @@ def _unset_defaults(value: object) -> dict[Any, Any]:
             elif type(part := values.get(name)) not in _SCALARS and (below := _unset_defaults(part)):
                 tree[name] = below
     elif isinstance(value, dict | list | tuple):
-        for key, part in value.items() if isinstance(value, dict) else enumerate(value):
+        parts = value.items() if isinstance(value, dict) else enumerate(value)
+        for key, part in parts:
             if type(part) not in _SCALARS and (below := _unset_defaults(part)):
                 tree[key] = below
     return tree

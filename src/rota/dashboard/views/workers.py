@@ -21,9 +21,10 @@ from rota.stores.shared.usage import usage_of
 
 def index(page: Page) -> Response:
     claimed: Counter[str] = Counter()
-    for count in page.store.unfinished() if page.workers else ():
-        if count.state is State.RUNNING and count.worker is not None:
-            claimed[count.worker] += count.jobs
+    if page.workers:
+        for count in page.store.unfinished():
+            if count.state is State.RUNNING and count.worker is not None:
+                claimed[count.worker] += count.jobs
     slots = running_jobs(page.store).slots(claimed) if claimed else claimed
     usage = usage_of(page.store, page.live_workers)
     orders: dict[str, Callable[[WorkerRow], Any]] = {

@@ -49,7 +49,8 @@ def compose(
         try:
             message[name] = value if isinstance(value, str) else ", ".join(value)
         except Exception as error:  # the header parser raises many exception types
-            for each in value if isinstance(value, list | tuple) else [value]:
+            parts = value if isinstance(value, list | tuple) else [value]
+            for each in parts:
                 check_text(name, str(each))  # raises a clearer error for line breaks
             reason = error if isinstance(error, ValueError) else "it cannot be parsed"
             raise MessageRefused(f"{name}: {brief(value)} is not a valid header value: {reason}") from error

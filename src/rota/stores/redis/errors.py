@@ -250,7 +250,8 @@ def translate(error: Exception, location: str, cluster: bool = False) -> StoreEr
     detail = _redacted(error) or type(error).__name__
     if locked := parse_error(detail):
         return locked
-    for each in _KNOWN_ON_CLUSTER if cluster else _KNOWN:
+    known_errors = _KNOWN_ON_CLUSTER if cluster else _KNOWN
+    for each in known_errors:
         if found := each.pattern.search(f"{_code(error)}{detail}"):
             message = each.template.format(location=location, detail=detail, command=_command(detail), **found.groupdict())
             if not each.transient:

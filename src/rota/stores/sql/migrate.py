@@ -214,8 +214,9 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
         script(_transactional(text))
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
-    for index in () if found else concurrent_indexes(dialect):
-        script(index.blocking)
+    if not found:
+        for index in concurrent_indexes(dialect):
+            script(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
     run_steps(run, shut_out_steps(LAST_RELEASE))
     return ran
@@ -248,7 +249,9 @@ def locked_tables(dialect: str, after: int) -> dict[str, bool]:
     new: set[str] = set()
     locked: dict[str, bool] = {}
     for version, _, text in queries.migrations(dialect):
-        for statement in queries.statements(text) if version > after else ():
+        if version <= after:
+            continue
+        for statement in queries.statements(text):
             if found := _CREATE_TABLE.match(statement):
                 new.add(found[1])
             elif (table := table_of(statement)) and table not in new and not _SET_OPTIONS.match(statement):

@@ -63,12 +63,14 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
     groups: dict[tuple[State, str, Cause | None], list[str]] = {}
-    held, full = Counter(job.worker for job in claimed), len(claimed) >= limit
-    for worker in list(held) if full else ():
-        rest = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": held[worker] + 2})))[held[worker] :]
-        held[worker] += len(rest)
-        if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
-            claimed += rest
+    held = Counter(job.worker for job in claimed)
+    full = len(claimed) >= limit
+    if full:
+        for worker in list(held):
+            rest = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": held[worker] + 2})))[held[worker] :]
+            held[worker] += len(rest)
+            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
+                claimed += rest
     for job in claimed:
         last = job.attempt >= job.max_attempts
         if last and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):

@@ -153,9 +153,10 @@ def conflict(path: Path) -> str | None:
                 f"process {pid} still uses {wal} for the database that was deleted or replaced: stop that process, and delete "
                 f"{wal} and {shm} if they remain"
             )
-    for pid in on_database if file_id(wal) is None else ():
-        if _has_deleted_commits(_open_files(pid), wal):
-            return _unsaved(wal, pid)
+    if file_id(wal) is None:
+        for pid in on_database:
+            if _has_deleted_commits(_open_files(pid), wal):
+                return _unsaved(wal, pid)
     if os.getpid() in on_database - on_shm and f"{shm} (deleted)" in _open_files(os.getpid()):
         return f"{shm} was deleted while another connection of this process uses it: close that connection"
     return None
@@ -210,10 +211,11 @@ def _lock_holders(files: Sequence[FileId | None]) -> list[set[int]]:
     """Return the ids of the processes that lock each file. Only inodes are compared: stacked file systems rename devices."""
     holders: dict[int, set[int]] = {}
     with suppress(OSError, ValueError):
-        for line in Path("/proc/locks").read_text().splitlines() if any(files) else ():
-            *_, pid, file, _, _ = line.split()
-            if " POSIX " in line and ":" in file:
-                holders.setdefault(int(file.rpartition(":")[2]), set()).add(int(pid))
+        if any(files):
+            for line in Path("/proc/locks").read_text().splitlines():
+                *_, pid, file, _, _ = line.split()
+                if " POSIX " in line and ":" in file:
+                    holders.setdefault(int(file.rpartition(":")[2]), set()).add(int(pid))
     return [set() if file is None else holders.get(file[1], set()) for file in files]
 
 

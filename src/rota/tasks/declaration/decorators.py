@@ -172,10 +172,13 @@ def held_functions(wrapper: Function) -> list[Function]:
     """Return the functions in a wrapper's closure or, if it is an object, among its attributes."""
     if inspect.isclass(wrapper) or inspect.ismethod(wrapper):
         return []
-    values = [] if inspect.isfunction(wrapper) else list(getattr(wrapper, "__dict__", {}).values())
-    for cell in wrapper.__closure__ or () if inspect.isfunction(wrapper) else ():
-        with suppress(ValueError):  # the variable has no value yet
-            values.append(cell.cell_contents)
+    values = []
+    if inspect.isfunction(wrapper):
+        for cell in wrapper.__closure__ or ():
+            with suppress(ValueError):  # the variable has no value yet
+                values.append(cell.cell_contents)
+    else:
+        values.extend(getattr(wrapper, "__dict__", {}).values())
     return [value for value in values if inspect.isfunction(value) or inspect.ismethod(value)]
 
 

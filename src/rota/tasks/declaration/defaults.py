@@ -73,12 +73,13 @@ def with_defaults(
             and not (is_coroutine and name == "soft_timeout")
             and not _is_excluded(name, value, options)
         }
-    for name in ("fair", "concurrency", "rate") if is_batch else ():
-        if name not in own and _reads_arguments(options.get(name)):
-            raise ConfigError(
-                f"the default for {name} has a function of a task's arguments, but that of a batch takes one item: "
-                f"give the batch its own {name}=, or {name}=None"
-            )
+    if is_batch:
+        for name in ("fair", "concurrency", "rate"):
+            if name not in own and _reads_arguments(options.get(name)):
+                raise ConfigError(
+                    f"the default for {name} has a function of a task's arguments, but that of a batch takes one item: "
+                    f"give the batch its own {name}=, or {name}=None"
+                )
     return options
 
 

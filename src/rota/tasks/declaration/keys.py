@@ -41,7 +41,9 @@ class _KeyFunction:
 
     def _arguments(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Mapping[str, Any]:
         arguments = self._bind(args, kwargs)
-        for name, value in arguments.items() if job.after else ():
+        if not job.after:
+            return arguments
+        for name, value in arguments.items():
             if isinstance(value, Output) and (self.arguments is None or name in self.arguments):
                 raise ArgumentsError(
                     f"{self._task}: {name} cannot be a job's output, because the {self.label} reads it: pass a value, or "

@@ -183,8 +183,11 @@ def _fields(value: object) -> list[object]:
 def _names(value: object) -> Iterator[str]:
     if isinstance(value, dict):
         yield from value
-    for item in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
-        yield from _names(item)
+        for item in value.values():
+            yield from _names(item)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _names(item)
 
 
 def _only(value: object, names: Set[str]) -> object:

@@ -215,8 +215,10 @@ def oldest_job(store: Store, count: Count) -> JobRow | None:
 
 def usual_activity(store: Store) -> dict[str, Activity]:
     """Return each task's total in all queues, or nothing if the store keeps no history."""
+    if not supports(store, Feature.HISTORY):
+        return {}
     parts: dict[str, list[Activity]] = {}
-    for total in history.totals(store) if supports(store, Feature.HISTORY) else ():
+    for total in history.totals(store):
         parts.setdefault(total.task, []).append(total.activity)
     return {task: Activity.merge(each) for task, each in parts.items()}
 

@@ -41,11 +41,12 @@ class Command(BaseCommand):  # type: ignore[misc]
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Any:
         """Return the project's own `rota` command if it has one, whatever the order of `INSTALLED_APPS`."""
-        for config in apps.get_app_configs() if cls is Command else ():
-            if config.name != "rota.django" and "rota" in find_commands(str(Path(config.path, "management"))):
-                own = import_module(f"{config.name}.management.commands.rota").Command
-                if own is not Command:
-                    return own(*args, **kwargs)
+        if cls is Command:
+            for config in apps.get_app_configs():
+                if config.name != "rota.django" and "rota" in find_commands(str(Path(config.path, "management"))):
+                    own = import_module(f"{config.name}.management.commands.rota").Command
+                    if own is not Command:
+                        return own(*args, **kwargs)
         return super().__new__(cls)
 
     def add_arguments(self, parser: Any) -> None:

@@ -91,7 +91,10 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
         entries = as_json([(*name, job.id) for name, job in left.items()])
         added = {id for (id,) in (yield "reserve_keys", {"entries": entries})}
         left = {name: job for name, job in left.items() if job.id not in added}
-        for at, *fields in (yield "find_keys", {"entries": as_json(list(left)), "now": now}) if left else ():
+        if not left:
+            break
+        taken = yield "find_keys", {"entries": as_json(list(left)), "now": now}
+        for at, *fields in taken:
             key = key_of_row(fields)
             id = left[key.name].id
             if key.holds_at(at) or (key.job == id and key.created_at):  # the latter is a repeated insert

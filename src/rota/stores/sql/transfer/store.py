@@ -153,8 +153,10 @@ def _within_size_limit(found: Sequence[Row]) -> list[str]:
 
 
 def _permits(read: Read, running: list[str]) -> dict[str, Permits]:
+    if not running:
+        return {}
     found: dict[str, set[tuple[str, str]]] = {}
-    for job, name, key in read("dump_permits", {"ids": running}) if running else ():
+    for job, name, key in read("dump_permits", {"ids": running}):
         found.setdefault(job, set()).add((name, key))
     return {job: tuple(sorted(partitions)) for job, partitions in found.items()}
 

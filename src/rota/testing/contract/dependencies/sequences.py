@@ -37,7 +37,8 @@ class Sequences:
     def test_jobs_run_in_the_order_of_their_inserts(self, store: Store, together: bool) -> None:
         store = having(store, "save_step")
         jobs = [new(task=f"task{n}", key=f"key{n}", priority=-n, sequence="s") for n in range(4)][::-1]
-        for batch in [jobs] if together else [[job] for job in jobs]:
+        batches = [jobs] if together else [[job] for job in jobs]
+        for batch in batches:
             put(store, *batch)
         assert [(link.name, link.n, link.parent) for link in store.links(jobs[1].id, 10)] == [(AFTER, 0, jobs[0].id)]
         assert run_all(store, join(store)) == [[job.id] for job in jobs]
@@ -114,7 +115,8 @@ class Sequences:
         follower = queued(store, sequence="s", after=after(parent.id))
         finish(store, worker, parent, OUTCOMES["failed"])
         settle(store)
-        for batch in [[follower, parent.id]] if together else [[follower], [parent.id]]:
+        batches = [[follower, parent.id]] if together else [[follower], [parent.id]]
+        for batch in batches:
             store.change(Transition.RETRY, batch, NOW)
         assert run_all(store, worker) == ([[parent.id], [follower]] if together else [[parent.id]])
         assert row(store, follower).state.final
@@ -198,7 +200,8 @@ class HaltingSequences:
         head = running(store, worker, sequence="s", halt=True, after=after(parent))
         finish(store, worker, head, Failed(BROKEN))
         later = queued(store, sequence="s")
-        for retried in [[head.id, parent]] if together else [[parent], [head.id]]:
+        batches = [[head.id, parent]] if together else [[parent], [head.id]]
+        for retried in batches:
             store.change(Transition.RETRY, retried, NOW)
         assert run_all(store, worker) == [[head.id], [later], [parent]]
 

@@ -118,7 +118,9 @@ class Messages:
         store = having(store, "post")
         job = running(store, worker := join(store))
         actions: list[Callable[[], object]] = [partial(post, store, job.id, 1), partial(finish, store, worker, job, LISTENS[1])]
-        for action in actions if when == "running" else reversed(actions):
+        if when != "running":
+            actions.reverse()
+        for action in actions:
             action()
         assert state(store, job.id) is State.QUEUED
 
