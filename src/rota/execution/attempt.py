@@ -101,7 +101,7 @@ class JobWait(NamedTuple):
 
 
 class Phase(Enum):
-    """How far an attempt has got. It can end in any phase, and then keeps it. Most attempts need no record of their start."""
+    """How far an attempt has got. An ended attempt keeps its last phase. Most attempts skip the two phases of the start."""
 
     CLAIMED = auto()
     START_SENT = auto()
@@ -177,7 +177,7 @@ class Attempt:
         self.task = task
         self.claimed_by = worker
         self.worker = worker
-        """The worker id that fences its writes. It differs from `claimed_by` after `revoke`."""
+        """The worker id that fences the attempt's writes: `claimed_by`, until `revoke` is called."""
         self._lock = RLock()  # a signal handler may request a stop
         self.phase = _CLAIMED
         self._phase_before = _CLAIMED
@@ -190,14 +190,14 @@ class Attempt:
         """Whether the task function saw the stop request."""
         self.progress: str | None = None
         self.log: AttemptLog | None = None
-        """What the task function has logged and printed, if its task keeps that."""
+        """What the task function has logged and printed, if the task keeps a log."""
         self.units = NO_UNITS
         self.stack_sample: StackSample | None = None
         """The stack that the isolated process last sent, or that the task function had at the timeout."""
         self.started: int | None = None
         """When the task function started, from `monotonic_ns`."""
         self.started_at = started_at
-        """The same as a timestamp."""
+        """When the task function started, as a timestamp."""
         self.start_by: float | None = None
         """When the job expires unless it has started, from `monotonic`."""
         if job.expires_in is not None:
@@ -209,7 +209,7 @@ class Attempt:
         """When the grace of `claim_end` is over, from `monotonic`. Zero unless the attempt has claimed its end."""
         self.monitor: Monitor | None = None
         self.cancel: Callable[[], object] | None = None
-        """Interrupts the task from another thread, if it can be interrupted."""
+        """Interrupts the task from another thread. `None` if the task cannot be interrupted."""
         self.permits = permits
         """The limit permits that the job holds."""
         self.reservation: Reservation | None = None
@@ -217,7 +217,7 @@ class Attempt:
         """Why the task function cannot start, if that is known in advance."""
         self.error: AttemptError | None = None
         self.context: Context | None = None
-        """The context variables of the task, in which its failure is logged. Error trackers keep their scope there."""
+        """The context variables of the task, in which a failure is logged. Error trackers keep their scope there."""
         self.control: tuple[type[Exception], list[CallSite]] | None = None
         """The class of the last exception that was created to end the attempt, and the stack at that moment."""
         self.completion: OwnCompletion | None = None
@@ -228,19 +228,19 @@ class Attempt:
         """The asyncio task or thread that calls the task function."""
         self.step_run: step_runner.Steps | None = None
         self.resource_scope: ResourceScope | None = None
-        """Its per-job resources, once it has asked for one or begun a step."""
+        """The per-job resources, once the task has asked for one or begun a step."""
         self.read_set: tuple[Sequence[Link], bool] | None = None
-        """The links that its outcome rests on, and whether the worker must check them even if it has seen no outage."""
+        """The links that the outcome depends on, and whether the worker must check those links even without an outage."""
         self.batch: BatchCall[Attempt] | None = None
-        """The call that it leads, if its task is a batch."""
+        """The call that this attempt leads, if the task is a batch."""
         self.call_log: CallLog | None = None
-        """What is stored about that call. It stays after the call has ended."""
+        """What is stored about the batch's call. Unlike `batch`, this stays set after the call has ended."""
         self.wrapped = False
         """Whether `around` hooks were called for this attempt and, in an isolated process, ran to their end."""
 
     @staticmethod
     def unknown(job: Claimed, worker: str, permits: Permits = ()) -> Attempt:
-        """Return an attempt for a job whose task is unknown here. It is used only to report the outcome."""
+        """Return an attempt that only reports the outcome of a job whose task is unknown here."""
         return Attempt(job, None, worker, permits)  # type: ignore[arg-type]  # it is never run
 
     @property
@@ -263,14 +263,14 @@ class Attempt:
 
     @property
     def others(self) -> Sequence[Attempt]:
-        """The other items of its batch."""
+        """The other items of the batch that this attempt leads."""
         return () if self.batch is None else self.batch.others
 
     def job_as_of_now(self) -> Claimed:
-        """Return the job with the time that it has left to start, for another attempt object."""
-        return (
-            self.job if self.start_by is None else replace(self.job, expires_in=round((self.start_by - monotonic()) * SECOND))
-        )
+        """Return the job with `expires_in` counted from now, to create another `Attempt` from."""
+        if self.start_by is None:
+            return self.job
+        return replace(self.job, expires_in=round((self.start_by - monotonic()) * SECOND))
 
     def copy_run_from(self, leader: Attempt) -> None:
         """Take the phase, timing and context of the attempt that ran the task function for this job too."""
@@ -284,12 +284,16 @@ class Attempt:
     @property
     def took(self) -> Micros:
         """How long the task function has run so far, or ran in total."""
-        return 0 if self.started is None else ((self.ended or monotonic_ns()) - self.started) // 1000
+        if self.started is None:
+            return 0
+        return ((self.ended or monotonic_ns()) - self.started) // 1000
 
     @property
     def timeout(self) -> Micros | None:
         """How long the task function may run: the job's own timeout, or else its task's."""
-        return self.task.timeout if self.job.context is None else timeout_in(self.job.context, self.task.timeout)
+        if self.job.context is None:
+            return self.task.timeout
+        return timeout_in(self.job.context, self.task.timeout)
 
     def spend(self, name: str, units: int) -> None:
         """Add to `units.spent`. Raises `ConfigError` unless the task has such a limit."""
@@ -305,7 +309,7 @@ class Attempt:
         self.units = replace(self.units, paid=paid)
 
     def reserve(self, reservation: Reservation) -> None:
-        """Set or update the reservation. The wait for its start time does not count toward the timeout."""
+        """Set or update the reservation. The wait for the reserved start time does not count toward the timeout."""
         self.reservation = reservation
         if self.deadline is not None:
             self.deadline += max(0.0, reservation.start_at - monotonic())
@@ -328,7 +332,7 @@ class Attempt:
             self.phase = self._phase_before = phase
 
     def start_clock(self, timed: bool = True, monitor: Monitor | None = None) -> None:
-        """Record that the task function starts now. If it is `timed`, its deadline counts from here."""
+        """Record that the task function starts now. With `timed`, the timeout counts from here."""
         self.started = monotonic_ns()
         self.monitor = monitor
         if timed and (timeout := self.timeout) is not None:
@@ -359,11 +363,12 @@ class Attempt:
         return False
 
     def settle_version(self) -> Outcome | None:
-        """Give the job its version, if it needs one. Return its outcome if this task must not run it. May block."""
+        """Store the job's version if that is needed. Return an outcome if this code must not run the job. May block."""
         if is_newer(self.job, self.task.version):
             return newer_job_outcome(self.job, self.task.version)
         if self.needs_version and self.stop is None:
-            if not isinstance(pinned := pin(self.job, self.task, self.worker), int):
+            pinned = pin(self.job, self.task, self.worker)
+            if not isinstance(pinned, int):
                 return pinned
             self.job = replace(self.job, version=pinned)
         return None
@@ -395,7 +400,7 @@ class Attempt:
         self.wrapped = True
 
     def use_log(self, own: AttemptLog) -> None:
-        """Collect the task function's lines in this log, whatever the task says. Call it before `begin`."""
+        """Collect the task function's lines in this log, whatever the task's log mode is. Call this before `begin`."""
         self.log = own
 
     def stop_clock(self) -> None:
@@ -415,15 +420,17 @@ class Attempt:
                 self.stop = reason
 
     def is_current(self) -> bool:
-        """Return false if the attempt was interrupted. If its lease is in doubt, wait until the heartbeat has settled that."""
-        while not (self.interrupted or self.finished or self.ended or self.monitor is None or self.monitor.owns(self.worker)):
+        """Return false if the attempt was interrupted. If the lease is in doubt, wait until the heartbeat has settled that."""
+        while not (self.interrupted or self.finished or self.ended):
+            if self.monitor is None or self.monitor.owns(self.worker):
+                break
             time.sleep(_LEASE_CHECK_INTERVAL)
         return not self.interrupted
 
     def claim_end(self, returned: bool = False) -> bool:
-        """Return whether the task may report its own end to others. Of this and `interrupt`, only the first takes effect.
+        """Return whether the task may report its own end to others. If so, `interrupt` is held off for `ENDING_GRACE`.
 
-        A task that has `returned` after handling the signal of a cancellation may too.
+        An interrupted task may not, unless the task is isolated and has `returned` after handling a cancellation's signal.
         """
         self.is_current()
         with self._lock:
@@ -462,8 +469,8 @@ class Attempt:
     def is_stopped_by(self, error: BaseException) -> bool:
         """Return whether an exception of the task counts as the effect of a stop request, and not as a failure.
 
-        In a shutdown any does, because its signal may also have ended a program or a service that the task uses. That leaves
-        out a job that cannot run again, and one that has chosen or reported its own end.
+        In a shutdown every exception counts, because the signal may also have ended a program or a service that the task uses.
+        That does not apply to a job that cannot run again, or that has chosen or reported its own end.
         """
         if self.interrupted or self.stop_noticed:
             return True
@@ -477,16 +484,19 @@ class Attempt:
 
     def _stop_expected_by(self, error: BaseException) -> float:
         """Return until when to wait for a shutdown whose signal may have caused this error."""
-        return monotonic() + (_SIGNAL_DELAY if is_terminated(error) or arrived_within(_SIGNAL_DELAY) else 0)
+        now = monotonic()
+        if is_terminated(error) or arrived_within(_SIGNAL_DELAY):
+            return now + _SIGNAL_DELAY
+        return now
 
     def note_raised(self, error: BaseException) -> None:
-        """Note the exception that has left the task. An isolated process reports that of a failed cleanup."""
+        """Note the exception that has left the task. An isolated process overrides this to report a failed cleanup."""
 
     def report_progress(self, progress: str) -> None:
         self.progress = progress
 
     def progress_stored(self, progress: str | None) -> None:
-        """Forget this progress, unless the task has reported again since it was read, or a shield may have kept it out."""
+        """Forget the stored progress, unless the task has reported again, or a `Shield` may have made the store skip it."""
         if self.call_log is not None and progress is not None:
             self.call_log.progress = progress
         if self.progress is progress and (self.resource_scope is None or not guard_of(self.resource_scope).shield.was_up):
@@ -503,7 +513,7 @@ class Attempt:
 
     @property
     def finished(self) -> bool:
-        """Whether the store has confirmed that completion."""
+        """Whether the store has confirmed the success that the task's transaction recorded."""
         return self.completion is not None and self.completion.is_confirmed
 
     @property
@@ -511,7 +521,7 @@ class Attempt:
         return None if self.completion is None else self.completion.result
 
     def note_completion(self, results: Mapping[str, str | None]) -> None:
-        """`results` are by job id, for this attempt and the other items of its batch."""
+        """Set `finishing` for this attempt and the other items of its batch, if `results` has their job id."""
         for each in (self, *self.others):
             if each.job.id in results:
                 with each._lock:
@@ -546,9 +556,11 @@ class Attempt:
     @property
     def may_have_steps(self) -> bool:
         """Whether the task has used steps, or an earlier run may have saved some. A process opens no store to find out."""
-        if self.step_run is not None or self.job.claim == 1:
-            return self.step_run is not None
-        return self.task.batching is None and (bool(self.task.strict_steps) or self.task.client.app._lazy_store.is_open)
+        if self.step_run is not None:
+            return True
+        if self.job.claim == 1 or self.task.batching is not None:
+            return False
+        return bool(self.task.strict_steps) or self.task.client.app._lazy_store.is_open
 
     def resources(self) -> ResourceScope:
         with _attempts_lock:
@@ -571,7 +583,8 @@ class Attempt:
     def transaction_store(self) -> tuple[Store | None, Observer | None]:
         """See `rota.tasks.resources.work.Owner`."""
         client = self.task.client
-        return None if client.app.eager else client.app.store, client.test_transactions
+        store = None if client.app.eager else client.app.store
+        return store, client.test_transactions
 
     def _before_transaction(self) -> None:
         if self.step_run is not None:
@@ -579,7 +592,8 @@ class Attempt:
 
     def forbids_commit(self) -> BaseException | None:
         """Return the error that resources see if the task has gone on after its attempt. `finish_within` has its own fence."""
-        if (self.ended is None and self.stop != LOST and not self.is_terminated) or self.finishing:
+        is_running = self.ended is None and self.stop != LOST and not self.is_terminated
+        if is_running or self.finishing:
             return None
         return LeaseLost(f"the attempt of job {self.job.id} ({self.job.task}) has ended, and another may repeat its work")
 
@@ -605,8 +619,8 @@ class Attempt:
     @property
     def stops_for_good(self) -> bool:
         """Whether the task is being interrupted and its job will not run again."""
-        last = self.task.at_most_once or self.job.attempt >= self.job.max_attempts
-        return self.stop == CANCELLED or (self.stop == TIMED_OUT and last and self.step_timeout is None)
+        is_last_attempt = self.task.at_most_once or self.job.attempt >= self.job.max_attempts
+        return self.stop == CANCELLED or (self.stop == TIMED_OUT and is_last_attempt and self.step_timeout is None)
 
     def disown(self) -> None:
         """Note that the store has refused a write, because the job is no longer this attempt's."""
@@ -619,11 +633,11 @@ class Attempt:
         self.request_stop(DIVERGED)
 
     def build_on(self, links: Sequence[Link], in_doubt: bool) -> None:
-        """Set `read_set`. It is `in_doubt` if the store could not be asked for these links."""
+        """Set `read_set`. `in_doubt` means that the store could not be asked for these links."""
         self.read_set = links, in_doubt
 
     def count_as_first(self) -> None:
-        """Note that the store counts this attempt as the job's first, because it has saved a new step."""
+        """Note that the store counts this attempt as the job's first, because the task has saved a new step."""
         self.job = replace(self.job, excused=self.job.claim - 1)
 
     @property
@@ -643,14 +657,14 @@ class Attempt:
         """See `CurrentJob.finish_within`."""
         if self.step_run is not None:
             self.step_run.check_read_set()
-        self.task.client.finish_within(connection, self.worker, *self._finishing(result))
+        self.task.client.finish_within(connection, self.worker, *self._prepare_completion(result))
 
     async def afinish_within(self, connection: object, result: object) -> None:
         if self.step_run is not None:
             await in_new_thread(self.step_run.check_read_set)
-        await self.task.client.afinish_within(connection, self.worker, *self._finishing(result))
+        await self.task.client.afinish_within(connection, self.worker, *self._prepare_completion(result))
 
-    def _finishing(self, result: object) -> tuple[Completion, str | None, list[Link]]:
+    def _prepare_completion(self, result: object) -> tuple[Completion, str | None, list[Link]]:
         self._check_not_batch("finish_within")
         self.check_not_halted()
         if self.step_run is not None or (self.task.strict_steps and self.may_have_steps):
@@ -674,7 +688,8 @@ class Attempt:
         self.note_completion({each.job.id: success.result for each, success in successes.items()})
         ordered = sorted(successes.items(), key=lambda pair: pair[0] is not self)
         completions = [Completion(each.job.id, each.job.claim, end, self.took, places=each.permits) for each, end in ordered]
-        return completions, [] if self.step_run is None else self.step_run.streams.unwritten()
+        unwritten = [] if self.step_run is None else self.step_run.streams.unwritten()
+        return completions, unwritten
 
 
 def begin_waiting(attempts: Iterable[Attempt]) -> None:

@@ -17,7 +17,7 @@ else:
 
 
 async def close_after_return(attempt: Attempt, value: object, *, last: bool = True) -> BaseException | None:
-    """Like `close_resources`, for a task function that has returned. Its transaction commits with the job's success."""
+    """Like `close_resources`, after the task function has returned. The transaction commits with the job's success."""
     if (scope := attempt.resource_scope) is None:
         return None
     if (call := attempt.batch) is not None and scope.opened and has_failed_item(call, value):
@@ -33,21 +33,21 @@ async def close_after_return(attempt: Attempt, value: object, *, last: bool = Tr
 
 
 async def close_resources(attempt: Attempt, error: BaseException | None, *, last: bool = True) -> BaseException | None:
-    """Close the per-job resources after the task has returned or raised, and return an error that this raises."""
+    """Close the per-job resources after the task has returned or raised, and return the error if closing fails."""
     if (scope := attempt.resource_scope) is None:
         return None
-    had_any = bool(scope.opened)
+    had_resources = bool(scope.opened)
     if error is None or (not scope.in_transaction and (is_wait(error) or is_continue(error))):
         error = attempt.forbids_commit()
     if (failure := await scope.close(error, last=last)) is not None:
         fail_in_closing(attempt, failure)
-    if had_any and (failure or error) is not None and attempt.step_run is not None:
+    if had_resources and (failure or error) is not None and attempt.step_run is not None:
         attempt.step_run.enclosing.rolled_back(contexts=False)
     return failure
 
 
 def commits_steps_at(attempt: Attempt, error: BaseException) -> bool:
-    """Return whether this is a wait after new steps, whose writes the contexts of `wrap_jobs` must keep.
+    """Return whether the error is a wait after new steps, whose writes the contexts of `wrap_jobs` must keep.
 
     Without such steps, the next run repeats all that a rollback undoes.
     """

@@ -25,7 +25,7 @@ _SERIALIZATION_FAILURE = "40001"
 _DEADLOCK = "40P01"
 
 _needs_shield: WeakKeyDictionary[Declared, dict[str, bool]] = WeakKeyDictionary()
-"""By transaction function and task name. A task's first transaction is shielded until its isolation level is known."""
+"""Whether to shield, by transaction function and task name. A task is shielded until its isolation level is known."""
 
 
 class ShieldedAttempt(Owner, Protocol):
@@ -49,7 +49,7 @@ class Shield:
     def __init__(self, attempt: ShieldedAttempt) -> None:
         self.attempt = attempt
         self.holders: set[ConflictGuard] = set()
-        """Call `update` after a change."""
+        """The guards whose transactions need the shield. Call `update` after a change."""
         self.is_up = False
         self.was_up = False
         self._lock = threading.Lock()
@@ -61,7 +61,7 @@ class Shield:
         return implements(store, "shield_jobs") and (test is None or test.has_worker)
 
     def update(self) -> None:
-        """Raise or lower the shield in the store. It blocks."""
+        """Raise or lower the shield in the store. This call blocks."""
         with self._lock:
             is_needed = bool(self.holders)
             if is_needed != self.is_up:
@@ -70,7 +70,7 @@ class Shield:
                 self._postponed.pop()()
 
     def when_down(self, write: Callable[[], None]) -> None:
-        """Make a write to the job's row now, or when the last shielded transaction has ended. It blocks."""
+        """Make a write to the job's row now, or when the last shielded transaction has ended. This call blocks."""
         self._postponed.append(write)
         self.update()
 
@@ -95,11 +95,11 @@ class EarlierConflicts:
         jobs = [each.job for each in (attempt, *attempt.others)]
         self._job = max(jobs, key=lambda job: job.claim - job.attempt)
         self.count = self._job.claim - self._job.attempt
-        """Until it `is_exact`, an upper bound: the runs that used no attempt. A batch takes the item with the most of those."""
+        """The number of conflicts. Until `is_exact`, an upper bound: the runs that used no attempt, for a batch the most."""
         self.is_exact = self.count == 0
 
     def read(self) -> None:
-        """Ask the store. It blocks."""
+        """Read the exact count from the store. This call blocks."""
         store, test = self._attempt.transaction_store()
         if store is None or (test is not None and not test.has_worker):  # that test's connection may be tied to a thread
             return
@@ -124,17 +124,18 @@ class ConflictGuard:
         return self in self.shield.holders
 
     def is_conflict(self, error: BaseException) -> bool:
-        """Return whether the work has used a transaction, committed none, and failed for a conflict with another."""
+        """Return whether the work has used a transaction, committed none, and failed because of a conflict."""
         if self._declared is None or self._has_committed or find_job_control(error) is not None:
             return False
-        states = _states(error)
+        states = _sql_states(error)
         if _SERIALIZATION_FAILURE in states and not self._declared.is_elsewhere:
             _needs_shield[self._declared][self._task] = True  # the task may have set the isolation level itself
         return _SERIALIZATION_FAILURE in states or _DEADLOCK in states
 
     async def before_open(self, declared: Declared, *, blocking: bool) -> None:
         self._declared = declared
-        if _needs_shield.setdefault(declared, {}).get(self._task, True) and self.shield.is_supported:
+        needs_shield = _needs_shield.setdefault(declared, {})
+        if needs_shield.get(self._task, True) and self.shield.is_supported:
             self.shield.holders.add(self)
             await call_blocking(self.shield.update, in_place=blocking)
 
@@ -164,10 +165,10 @@ def guard_of(scope: ResourceScope) -> ConflictGuard:
     return cast(ConflictGuard, scope.work.guard)
 
 
-def _states(error: BaseException) -> set[str | None]:
+def _sql_states(error: BaseException) -> set[str | None]:
     """Return the SQLSTATE of an error or its cause, or those of a group's members."""
     if isinstance(error, BaseExceptionGroup):
-        return {state for member in error.exceptions for state in _states(member)}
+        return {state for member in error.exceptions for state in _sql_states(member)}
     try:
         return {postgres_state(error)}
     except Exception:  # noqa: BLE001  # the exception's own code may raise anything

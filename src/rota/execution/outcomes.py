@@ -22,6 +22,7 @@ from rota.model import (
     Cancelled,
     Cause,
     Failed,
+    Failure,
     Outcome,
     Released,
 )
@@ -52,7 +53,7 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
 
 
 def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Released | None:
-    """If this error is a conflict of the attempt's transaction, and its jobs may run again, end it with that outcome."""
+    """End the attempt and return `Released`, if the error is a transaction conflict and the jobs may run again."""
     job, task = attempt.job, attempt.task
     if not _is_conflict(attempt, error) or task.at_most_once or task.client.app.eager:
         return None
@@ -103,12 +104,12 @@ def classify_error(attempt: Attempt, error: BaseException) -> End:
 def not_started(attempt: Attempt) -> End:
     """Return the end of an attempt that was asked to stop before its task function started."""
     if attempt.stop == TIMED_OUT:
-        return Interrupted("its timeout passed before it started", False)
+        return Interrupted("its timeout passed before it started", started=False)
     return _stopped(attempt.stop or SHUTDOWN, started=False)
 
 
 def timed_out(attempt: Attempt) -> Raised:
-    """Return the end of an attempt that exceeded its timeout, or that of a sync step."""
+    """Return the end of an attempt that exceeded the job's timeout or a sync step's timeout."""
     step_timeout = attempt.step_timeout
     error: BaseException
     if step_timeout is None:
@@ -134,16 +135,17 @@ def failed_to_run(attempt: Attempt, error: Exception) -> Outcome:
 
 
 def fail_before_start(attempt: Attempt, error: Exception) -> Outcome:
-    """Return a failure for a claimed job that cannot start because of its own error. It uses an attempt."""
+    """Return a failure for a claimed job that cannot start because of its own error. The failure uses an attempt."""
     return conclude(attempt, Raised(error, failure_of(error)))
 
 
 def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
-    """Like `conclude`, for one item alone."""
+    """Apply the retry policy to one job. Unlike `conclude`, this neither repeats a conflict nor splits a batch."""
     attempt.stop_clock()
     if attempt.task.batching is not None and isinstance(end, Raised):
         failure = item_failure(end.error, end.failure)
-        end = end if failure == end.failure else replace(end, failure=failure)
+        if failure != end.failure:
+            end = replace(end, failure=failure)
     if isinstance(end, Raised):
         keep_error(attempt, end)
     try:
@@ -152,10 +154,12 @@ def outcome_of(attempt: Attempt, end: End, jitter: float) -> Outcome:
         if isinstance(end, Raised) and isinstance(end.error, Snooze):
             _warn_of_unmatched_limit(attempt, end.error._limit)
         outcome = decide(end, attempt.job, attempt.task.policy, jitter, attempt.task.limits)
-        return outcome if attempt.step_run is None else attempt.step_run.with_step_failure(outcome)
+        if attempt.step_run is not None:
+            outcome = attempt.step_run.with_step_failure(outcome)
     except BaseException as error:  # a user's retry function may even raise SystemExit
         log.exception("the retry policy of %s failed, so job %s fails", attempt.task.name, attempt.job.id)
         return Failed(failure_of(error))
+    return outcome
 
 
 def _warn_of_unmatched_limit(attempt: Attempt, requested: bool | str) -> None:
@@ -165,26 +169,34 @@ def _warn_of_unmatched_limit(attempt: Attempt, requested: bool | str) -> None:
 
 
 def _after_saved_error(attempt: Attempt, steps: step_runner.Steps, error: BaseException) -> Raised | None:
-    """Return the end of a run that has not got past the saved error of a step, with the way out."""
+    """Return the end of a run that has not got past the saved error of a step, with advice in the failure's message."""
     control = find_job_control(error)
-    cause: BaseException | None = control
-    advice: str | None
-    if final := steps.errors.why_final(error):
-        advice, cause = final, error
-    elif isinstance(control, Suspend | Abandon) or (advice := steps.errors.why_stuck()) is None:
+    if why_final := steps.errors.why_final(error):
+        return Raised(error, _failure_with_advice(error, why_final), final=True)
+    if isinstance(control, Suspend | Abandon):
         return None
-    elif isinstance(control, Snooze):
-        if (in_handler := steps.errors.why_stuck(error)) is None:
-            log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
-            return None
-        # Every replay gets here, so it uses attempts.
-        advice, cause = in_handler, Retry(control.wait / SECOND, str(control), limit=control._limit)
-    failure = failure_of(error if final else control or error)
-    return Raised(cause or error, replace(failure, message=f"{failure.message or failure.type} ({advice})"), bool(final))
+    advice = steps.errors.why_stuck()
+    if advice is None:
+        return None
+    if not isinstance(control, Snooze):
+        cause = control or error
+        return Raised(cause, _failure_with_advice(cause, advice))
+    advice_in_handler = steps.errors.why_stuck(error)
+    if advice_in_handler is None:
+        log.warning("job %s (%s) is snoozed, and %s", attempt.job.id, attempt.job.task, advice)
+        return None
+    # Every replay would snooze here again, so the snooze becomes a retry, which uses an attempt.
+    retry = Retry(control.wait / SECOND, str(control), limit=control._limit)
+    return Raised(retry, _failure_with_advice(control, advice_in_handler))
+
+
+def _failure_with_advice(error: BaseException, advice: str) -> Failure:
+    failure = failure_of(error)
+    return replace(failure, message=f"{failure.message or failure.type} ({advice})")
 
 
 def _is_outage(control: BaseException | None) -> bool:
-    """Return whether this suspends the job because the store is unavailable."""
+    """Return whether this exception suspends the job because the store is unavailable."""
     return isinstance(control, Suspend) and isinstance(control.__cause__, StoreUnavailable)
 
 

@@ -55,31 +55,42 @@ def perform(attempt: Attempt, context: Context | None = None) -> Outcome:
 
 
 async def aperform(attempt: Attempt) -> Outcome:
-    """Like `perform`, for a coroutine function. It runs in the caller's context, which must be its own."""
-    task, text = attempt.task, attempt.job.args
+    """Like `perform`, for a coroutine function. The task runs in the caller's context, which no other job may share."""
+    task = attempt.task
+    text = attempt.job.args
     try:
-        refusal = await in_new_thread(attempt.settle_version) if attempt.needs_version else attempt.settle_version()
-        if refusal is not None or not attempt.begin():
-            return refusal or refusal_to_begin(attempt)
+        if attempt.needs_version:
+            refusal = await in_new_thread(attempt.settle_version)
+        else:
+            refusal = attempt.settle_version()
+        if refusal is not None:
+            return refusal
+        if not attempt.begin():
+            return refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = await in_new_thread(partial(filled_arguments, task.client, attempt.job))
         batch = call_of(attempt) if task.batching is not None else None
-        copies = own_copies() if mutable.get() else None
+        context_copies = own_copies() if mutable.get() else None
         try:
-            value = await _call(attempt, text, batch, _awrapped)
+            value = await _call(attempt, text, batch, _acall_in_hooks)
             if attempt.resource_scope is not None:
-                _raise_if(await _closed(attempt, value))
+                _raise_if(await _check_and_close(attempt, value))
         except BaseException as error:
-            if isinstance(error, GeneratorExit) or not await _continues(attempt, error, blocking=False):
+            if isinstance(error, GeneratorExit):
+                raise
+            continues_as_new = await _clean_up_after_error(attempt, error, blocking=False)
+            if not continues_as_new:
                 raise
             value = None
         finally:
-            if copies is not None:
-                copies.__exit__(*sys.exc_info())
-        continuation = await attempt.steps().finish(None, blocking=False) if attempt.may_have_steps else None
-        return _returned(attempt, value, batch, continuation)
-    except BaseException as error:  # noqa: BLE001  # nor must its cancellation
-        return _failed(attempt, error)
+            if context_copies is not None:
+                context_copies.__exit__(*sys.exc_info())
+        continuation = None
+        if attempt.may_have_steps:
+            continuation = await attempt.steps().finish(None, blocking=False)
+        return _outcome_of_return(attempt, value, batch, continuation)
+    except BaseException as error:  # noqa: BLE001  # a task's SystemExit or cancellation must not stop the worker
+        return _outcome_of_error(attempt, error)
     finally:
         if attempt.step_run is None and attempt.thread_or_task is not None:
             attempt.thread_or_task = _ENDED_TASK
@@ -88,31 +99,37 @@ async def aperform(attempt: Attempt) -> Outcome:
 
 
 def _perform(attempt: Attempt) -> Outcome:
-    task, text = attempt.task, attempt.job.args
+    task = attempt.task
+    text = attempt.job.args
     try:
-        if (task.version > 1 or attempt.job.version) and (refusal := attempt.settle_version()) is not None:
-            return refusal
+        if task.version > 1 or attempt.job.version:
+            refusal = attempt.settle_version()
+            if refusal is not None:
+                return refusal
         if not attempt.begin():
             return refusal_to_begin(attempt)
         if text.startswith(PENDING_PREFIX):
             text = filled_arguments(task.client, attempt.job)
         batch = call_of(attempt) if task.batching is not None else None
-        copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
+        context_copies = own_copies() if mutable.get() else None  # no `with`, which would cost every job two calls
         try:
-            value = _call(attempt, text, batch, _wrapped)
+            value = _call(attempt, text, batch, _call_in_hooks)
             if attempt.resource_scope is not None:
-                _raise_if(run_to_end(_closed(attempt, value)))
+                _raise_if(run_to_end(_check_and_close(attempt, value)))
         except BaseException as error:
-            if not run_to_end(_continues(attempt, error, blocking=True)):
+            continues_as_new = run_to_end(_clean_up_after_error(attempt, error, blocking=True))
+            if not continues_as_new:
                 raise
             value = None
         finally:
-            if copies is not None:
-                copies.__exit__(*sys.exc_info())
-        continuation = run_to_end(attempt.steps().finish(None, blocking=True)) if attempt.may_have_steps else None
-        return _returned(attempt, value, batch, continuation)
+            if context_copies is not None:
+                context_copies.__exit__(*sys.exc_info())
+        continuation = None
+        if attempt.may_have_steps:
+            continuation = run_to_end(attempt.steps().finish(None, blocking=True))
+        return _outcome_of_return(attempt, value, batch, continuation)
     except BaseException as error:  # noqa: BLE001  # a task's SystemExit must not stop the worker
-        return _failed(attempt, error)
+        return _outcome_of_error(attempt, error)
     finally:
         if THREADS_INHERIT:
             leave(attempt)
@@ -120,11 +137,15 @@ def _perform(attempt: Attempt) -> Outcome:
 
 def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hooks: Callable[..., object]) -> Any:
     """Make the attempt's job the current one, and call its task function with the arguments in `text`."""
-    task, claimed = attempt.task, attempt.job
+    task = attempt.task
+    claimed = attempt.job
     args, kwargs = task.signature.decode_to_run(text)
     if batch is not None:
-        args, kwargs = (arguments_of(batch, *kwargs.values()),), {}
-    enter(job := CurrentJob(claimed, attempt))
+        items = arguments_of(batch, *kwargs.values())
+        args = (items,)
+        kwargs = {}
+    job = CurrentJob(claimed, attempt)
+    enter(job)
     attempt.thread_or_task = current_flow()
     if attempt.deadline is not None and sentry_scope.create():
         keep_context(attempt)  # now, because a thread that times out never reports its failure
@@ -135,16 +156,16 @@ def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hook
     if attempt.reservation is not None:
         if task.is_coroutine:
             return _call_at_start_time(attempt, args, kwargs)
-        run_to_end(_keep_start_time(attempt, blocking=True))
+        run_to_end(_wait_for_start_time(attempt, blocking=True))
     return (task.entry_point or task.function)(*args, **kwargs)
 
 
 async def _call_at_start_time(attempt: Attempt, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
-    await _keep_start_time(attempt, blocking=False)
+    await _wait_for_start_time(attempt, blocking=False)
     return await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
 
 
-async def _keep_start_time(attempt: Attempt, *, blocking: bool) -> None:
+async def _wait_for_start_time(attempt: Attempt, *, blocking: bool) -> None:
     """Wait until the job's rate limits let its task function start. Raises `LeaseLost` if the job must be released instead."""
     attempt.did_not_run()  # a job that runs at most once is released if it is stopped during the wait
     if not await wait_for_start(attempt, blocking=blocking):
@@ -155,8 +176,8 @@ async def _keep_start_time(attempt: Attempt, *, blocking: bool) -> None:
     _check_not_stopped(attempt)
 
 
-async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
-    """Close the resources of a task that raised. Return whether it did so to continue as new, and if not, end its steps."""
+async def _clean_up_after_error(attempt: Attempt, error: BaseException, *, blocking: bool) -> bool:
+    """Close the resources of a task that raised. Return whether the job continues as new, and if not, end the steps."""
     failure = await close_resources(attempt, error)
     if attempt.step_run is not None and attempt.thread_or_task is not None:
         if failure is None and is_continue(error):
@@ -166,12 +187,14 @@ async def _continues(attempt: Attempt, error: BaseException, *, blocking: bool) 
     return False
 
 
-async def _closed(attempt: Attempt, value: object) -> BaseException | None:
-    """Close the resources of a task that returned, and return an error that this raises."""
+async def _check_and_close(attempt: Attempt, value: object) -> BaseException | None:
+    """Check the value that the task returned and close the resources. Return the error if closing fails."""
     if attempt.resource_scope is not None and attempt.resource_scope.opened:
         _check_returned(attempt, value)
-    # With hooks, the task's own transaction has already ended. One that is open now is a hook's, and records nothing.
-    return await (close_resources(attempt, None) if attempt.wrapped else close_after_return(attempt, value))
+    if attempt.wrapped:
+        # With hooks, the task's own transaction has already ended. One that is open now is a hook's, and records nothing.
+        return await close_resources(attempt, None)
+    return await close_after_return(attempt, value)
 
 
 def _raise_if(error: BaseException | None) -> None:
@@ -179,7 +202,9 @@ def _raise_if(error: BaseException | None) -> None:
         raise error
 
 
-def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None, continuation: Continuation | None) -> Outcome:
+def _outcome_of_return(
+    attempt: Attempt, value: object, batch: BatchCall[Attempt] | None, continuation: Continuation | None
+) -> Outcome:
     """Return the outcome of a task that returned. A result that cannot be stored is logged and dropped; the job succeeds."""
     if value is not None or attempt.step_run is not None:
         _check_returned(attempt, value)
@@ -199,6 +224,7 @@ def _returned(attempt: Attempt, value: object, batch: BatchCall[Attempt] | None,
 
 
 def _note_control(error: Exception, creator: FrameType) -> None:
+    """Note where the running task has created an exception such as `Retry`, to warn if the task then swallows it."""
     if (job := running_job()) is not None and isinstance(attempt := attempt_of(job), Attempt):
         attempt.control = type(error), list(call_sites(creator))
 
@@ -206,14 +232,12 @@ def _note_control(error: Exception, creator: FrameType) -> None:
 observers.append(_note_control)
 
 
-def _failed(attempt: Attempt, error: BaseException) -> Outcome:
-    """Return the outcome of a task that raised. Its variables are freed now, unless the log and hooks get the exception."""
+def _outcome_of_error(attempt: Attempt, error: BaseException) -> Outcome:
+    """Return the outcome of a task that raised. Free the task's variables, unless the log and hooks need them."""
     attempt.note_raised(error)
-    if (
-        isinstance(end := classify_error(attempt, error), Raised)
-        and not is_wait(error)
-        and not (attempt.wrapped and attempt.context)
-    ):
+    end = classify_error(attempt, error)
+    has_hook_context = attempt.wrapped and attempt.context
+    if isinstance(end, Raised) and not is_wait(error) and not has_hook_context:
         keep_context(attempt)
     outcome = conclude(attempt, end)
     if attempt.control is not None and is_wait(error):  # the next run skips the step that has lost the exception
@@ -238,12 +262,12 @@ def _check_returned(attempt: Attempt, value: object) -> None:
         check_results(call, value)
 
 
-def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
-    """Run the task function inside its hooks. They also see the errors of its resources, and that for a returned awaitable."""
+def _call_in_hooks(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+    """Run the task function inside the hooks, which also see errors from closing resources and from `_check_returned`."""
 
     def call() -> object:
         if attempt.reservation is not None:
-            run_to_end(_keep_start_time(attempt, blocking=True))
+            run_to_end(_wait_for_start_time(attempt, blocking=True))
         _before_function(attempt)
         try:
             value = (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
@@ -260,10 +284,10 @@ def _wrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: d
         return call_wrapped(hooks, job, call)
 
 
-async def _awrapped(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
+async def _acall_in_hooks(attempt: Attempt, job: CurrentJob, args: tuple[Any, ...], kwargs: dict[str, Any]) -> object:
     async def call() -> object:
         if attempt.reservation is not None:
-            await _keep_start_time(attempt, blocking=False)
+            await _wait_for_start_time(attempt, blocking=False)
         _before_function(attempt)
         try:
             value = await (attempt.task.entry_point or attempt.task.function)(*args, **kwargs)
@@ -300,7 +324,7 @@ def _check_not_stopped(attempt: Attempt) -> None:
 
 
 def _before_function(attempt: Attempt) -> None:
-    """Call it between the hooks and the task function."""
+    """Between the hooks and the task function, check for a stop request, and keep the hooks' resources and context."""
     _check_not_stopped(attempt)
     if (scope := attempt.resource_scope) is not None:
         scope.kept = frozenset(scope.resources())

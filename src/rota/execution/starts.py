@@ -31,7 +31,7 @@ def check_store(store: Store, tasks: Collection[Task[..., Any, Any]]) -> None:
 
 
 def needs_record(attempt: Attempt) -> bool:
-    """Return whether the attempt is about to start, and a rescue must know: to fail or blame its job, or not to expire it."""
+    """Return whether the store must record this start, which a rescue needs to fail, blame or not expire the job."""
     job = attempt.job
     if not (
         job.claim - job.excused >= job.max_attempts
@@ -44,9 +44,9 @@ def needs_record(attempt: Attempt) -> bool:
 
 
 def unrecorded(attempt: Attempt) -> list[Attempt]:
-    """Return those of the attempt and the other items of its batch that need a record.
+    """Return the attempts whose start must be recorded, among this one and the other items of its batch.
 
-    Items that share their last attempt get none: if one of them kills the worker, the rescue then gives all that attempt back.
+    Items that share their last attempt get no record. If one item kills the worker, the rescue then refunds every item.
     """
     if attempt.others and is_last_retry(attempt.job):
         return []
@@ -56,19 +56,25 @@ def unrecorded(attempt: Attempt) -> list[Attempt]:
 def accept_all(attempt: Attempt, results: Mapping[Attempt, StartResult]) -> Outcome | None:
     """Like `accept`, with the replies for the attempt and the other items of its batch, as far as they were sent."""
     if (call := attempt.batch) is not None:
-        refusals = {item.job.id: accept(item, results[item]) for item in call.others if item in results}
-        call.outcomes.update({id: refusal for id, refusal in refusals.items() if refusal is not None})
-    return accept(attempt, results[attempt]) if attempt in results else None
+        for item in call.others:
+            if item not in results:
+                continue
+            outcome = accept(item, results[item])
+            if outcome is not None:
+                call.outcomes[item.job.id] = outcome
+    if attempt not in results:
+        return None
+    return accept(attempt, results[attempt])
 
 
 def start_of(attempt: Attempt) -> Start:
-    """Return the start to send to the store."""
+    """Mark the attempt's start as sent, and return the record to send to the store."""
     attempt.send_start()
     return Start(attempt.job.id, attempt.job.claim, attempt.task.at_most_once)
 
 
 def accept(attempt: Attempt, result: StartResult) -> Outcome | None:
-    """Apply the store's reply to the attempt. Return its outcome if the task function must not start."""
+    """Apply the store's reply to the attempt. Return an outcome if the task function must not start."""
     attempt.settle_start(result is StartResult.RECORDED)
     match result:
         case StartResult.RECORDED:
@@ -88,7 +94,8 @@ def final_outcome(attempt: Attempt, outcome: Outcome) -> Outcome:
     if attempt.may_have_run:
         return _interrupted(outcome.reason)
     # If a crash of the store undid the claim, its number is used again, and the recorded start may be another attempt's.
-    return replace(outcome, withdraws_start=not (attempt.interrupted and attempt.stop == LOST))
+    has_lost_lease = attempt.interrupted and attempt.stop == LOST
+    return replace(outcome, withdraws_start=not has_lost_lease)
 
 
 def _interrupted(reason: str) -> Failed:

@@ -36,7 +36,9 @@ class JobRecord:
                 raise veto
 
     def steps(self) -> Steps[None]:
-        attempt, earlier = self._attempt, self._attempt.completion
+        """Yield the statements that record the success of the jobs in the task's transaction."""
+        attempt = self._attempt
+        earlier = attempt.completion
         successes = self._successes()
         if attempt.step_run is not None and earlier is None:
             yield from attempt.step_run.completion_steps()
@@ -47,24 +49,28 @@ class JobRecord:
             attempt.note_completion({attempt.job.id: None if earlier is None else earlier.result})
 
     def is_stored(self) -> bool:
-        """If the job has gone to another attempt, or was pruned, this one's outcome no longer matters."""
-        attempt, job = self._attempt, self._attempt.job
+        """Return whether the success is stored, or no longer matters because the job was pruned or has another attempt."""
+        attempt = self._attempt
+        job = attempt.job
         row = next(iter(attempt.task.client.app.store.get([job.id])), None)
         if (state := visible_state(attempt.worker, job.claim, row)) is State.SUCCEEDED:
             attempt.confirm_finished()
         return state is not State.RUNNING
 
     def _successes(self) -> dict[Attempt, Succeeded]:
-        attempt, call = self._attempt, self._attempt.batch
+        attempt = self._attempt
+        call = attempt.batch
         items = [attempt] if call is None else call.passed
         if not attempt.task.keep_result:
             return dict.fromkeys(items, SUCCEEDED)
-        values = [self._value] * len(items) if call is None or self._value is None else self._value
+        values = self._value  # a batch returns one value for each item, or `None` for all
+        if call is None or self._value is None:
+            values = [self._value] * len(items)
         return {item: success_with(item.task, item.job, value) for item, value in zip(items, values, strict=True)}
 
 
 async def _raise_pending_cancellation() -> None:
-    """Raise an interrupted coroutine's cancellation, unless it has handled that. It must not arrive during the commit."""
+    """Raise an interrupted coroutine's cancellation, if still unhandled, so that none arrives during the commit."""
     import asyncio  # a worker imports this module, and may have no async task
 
     await asyncio.sleep(0)

@@ -32,6 +32,7 @@ from rota.model import (
     HistoryRange,
     HistoryRow,
     Lost,
+    Outcome,
     Promoted,
     Released,
     ScheduleKey,
@@ -80,10 +81,19 @@ _MAX_BUFFERED = 50_000
 _MAX_UNSENT = 10_000
 """The most sums, each of one minute, queue and task, that are kept while the store rejects them. The oldest are dropped."""
 _MAX_PENDING = 200
-"""The number of pending batches at which they are rolled up before the minute is over. Every reader has to add them."""
+"""The number of pending batches that causes a rollup before the minute is over. Every reader has to sum those batches."""
 
 _Key = tuple[str, str, type]
 """A queue, a task and the type of an outcome."""
+
+
+def _kind_of(outcome: Outcome) -> type:
+    """Return the key of `_OUTCOMES` under which the history counts an outcome."""
+    if isinstance(outcome, Cancelled) and outcome.reason == EXPIRED:
+        return _Expired
+    if isinstance(outcome, Snoozed) and outcome.has_failed:
+        return Again
+    return type(outcome)
 
 
 class _Second:
@@ -91,7 +101,7 @@ class _Second:
 
     def __init__(self) -> None:
         self.timed: defaultdict[_Key, list[int]] = defaultdict(list)
-        """Three numbers for each attempt that started: its start, its run time and its job's due time."""
+        """Three numbers for each attempt that started: the start, the run time and the job's due time."""
         self.untimed: Counter[_Key] = Counter()
         self.calls: defaultdict[_Key, list[int]] = defaultdict(list)
         """The size of each call of a batch task, by its leader."""
@@ -104,7 +114,8 @@ class _Second:
 
     def note(self, job: Claimed, end: Completion) -> None:
         """Keep what a streak needs beyond the counts."""
-        schedule = None if (run := SCHEDULE.read(job.context)) is None else run[0]
+        run = SCHEDULE.read(job.context)
+        schedule = None if run is None else run[0]
         if isinstance(end.outcome, Failed):
             self.failures.append((job.queue, job.task, FailureRecord(job.id, 0, end.outcome.failure.type, schedule), end.keep))
         elif schedule is not None and isinstance(end.outcome, Succeeded):
@@ -113,7 +124,7 @@ class _Second:
             self.throttled.add((job.queue, job.task, job.id))
 
     def streaks(self, at: Micros) -> Iterator[Streak]:
-        """Yield the parts of streaks, given the second's start. As in the history, a success is dated to its end."""
+        """Yield the parts of streaks, given the second's start. As in the history, a success counts at the second's end."""
         end = at + SECOND - 1
         for key in (*self.timed, *self.untimed):
             queue, task, outcome = key
@@ -145,10 +156,10 @@ class HistoryRecorder:
         self._sequence = 0
         self._lock = threading.Lock()
         self._seconds: defaultdict[int, _Second] = defaultdict(_Second)
-        """By the second of the app's clock if it has one, and otherwise of the monotonic clock."""
+        """The buffered attempts, by the second of the app's clock, or of the monotonic clock if the app has none."""
         self._buffered = 0
         self._offset = machine_now() - monotonic_ns() // 1000
-        """What turns a buffered time into the store's time."""
+        """The microseconds to add to a buffered time to get the store's time."""
         self._resumed: Mapping[str, Micros] = {}
         self._unsent: dict[tuple[Micros, str, str], Activity] = {}
         self._unconfirmed: HistoryRow | None = None
@@ -158,7 +169,7 @@ class HistoryRecorder:
         self.usage: Callable[[str, Micros], ResourceUsage] | None = None
         """Samples that worker's memory and CPU, given its id and the time."""
         self.schedules: Callable[[], Iterable[ScheduleKey]] = tuple
-        """Returns the schedules that that worker declares."""
+        """Returns the schedules that the worker declares."""
         self._named: str | None = None
         self._declared: tuple[str, list[ScheduleKey]] | None = None
         self.due = threading.Event()
@@ -167,7 +178,9 @@ class HistoryRecorder:
     @classmethod
     def of(cls, store: Store, enabled: bool, clock: Callable[[], Micros | None], *, resends: bool) -> HistoryRecorder | None:
         """Return a recorder, or `None` if history is switched off or the store has none."""
-        history = history_of(store) if enabled else None
+        if not enabled:
+            return None
+        history = history_of(store)
         return None if history is None else cls(store, history, clock, resends)
 
     @property
@@ -186,14 +199,15 @@ class HistoryRecorder:
             for (attempt, _), end in zip(attempts, completions, strict=True):
                 if end.id not in counted:
                     continue
-                job, started = attempt.job, attempt.started
-                if end.outcome is not outcome or job.task != task or job.queue != queue or started is None:  # or else as before
+                job = attempt.job
+                started = attempt.started
+                # Consecutive plain successes of one task and queue reuse `numbers`, which saves a lookup for each job.
+                if end.outcome is not outcome or job.task != task or job.queue != queue or started is None:
                     outcome = end.outcome
                     kind: type = type(outcome)
                     if kind is not Succeeded or job.context:
                         second.note(job, end)
-                        kind = _Expired if isinstance(outcome, Cancelled) and outcome.reason == EXPIRED else kind
-                        kind = Again if isinstance(outcome, Snoozed) and outcome.has_failed else kind
+                        kind = _kind_of(end.outcome)
                         outcome = None  # the items of a batch may share one, and each has to be noted
                     if kind is _Expired or started is None:
                         second.untimed[job.queue, job.task, kind] += 1
@@ -201,7 +215,8 @@ class HistoryRecorder:
                         continue
                     queue, task = job.queue, job.task
                     numbers = second.timed[queue, task, kind]
-                numbers += (started // 1000 if now is None else now - end.took), end.took, job.due
+                start = started // 1000 if now is None else now - end.took
+                numbers += (start, end.took, job.due)
                 if attempt.call_log is not None:
                     second.calls[queue, task, type(end.outcome)].append(attempt.call_log.size)
             self._buffered += len(completions)
@@ -221,7 +236,8 @@ class HistoryRecorder:
         """Add the jobs that the store cancelled in this call because they had expired."""
         now = self._clock()
         with self._lock:
-            for queue, task in promoted.expired_tasks or [(OTHER, OTHER)] * promoted.expired:
+            tasks = promoted.expired_tasks or [(OTHER, OTHER)] * promoted.expired
+            for queue, task in tasks:
                 self._second(now).untimed[queue, task, _Expired] += 1
 
     def flush(self, *, roll_up: bool = True) -> None:
@@ -245,7 +261,9 @@ class HistoryRecorder:
 
     def _flush(self, roll_up: bool) -> None:
         with self._lock:
-            seconds, self._seconds, self._buffered = self._seconds, defaultdict(_Second), 0
+            seconds = self._seconds
+            self._seconds = defaultdict(_Second)
+            self._buffered = 0
         try:
             given = self._clock()
             if given is not None:
@@ -260,14 +278,7 @@ class HistoryRecorder:
         finally:
             self._sum_up(seconds)  # by the last known clock if the store is failing, so that the buffer stays bounded
         pending = self._send()
-        if seconds and self.worker is not None and (worker := self.worker()).id != self._named:
-            self._table.put(name_row(worker))
-            self._named = worker.id
-        if self.worker is not None and (declared := (self.worker().id, list(self.schedules()))) != self._declared:
-            self._table.put(declaration_row(self.worker(), declared[1], now))
-            self._declared = declared
-        if roll_up and self.worker is not None and self.usage is not None:
-            self._table.put(usage_row(self.usage(self.worker().id, now)))
+        self._record_worker(now, has_attempts=bool(seconds), with_usage=roll_up)
         if sample:
             paused = frozenset(pause.queue for pause in pauses if pause.until is None or pause.until > now)
             roll_up_pending(self._history, depths_of(self._store.unfinished(), self._resumed, paused, now), now)
@@ -276,6 +287,21 @@ class HistoryRecorder:
         self._streaks.send()
         if sample and floor(last_rollup_in(rows), HOUR) != floor(now, HOUR):
             self._streaks.delete_obsolete(now)
+
+    def _record_worker(self, now: Micros, *, has_attempts: bool, with_usage: bool) -> None:
+        """Write the worker's name and schedules unless already stored, and with `with_usage` a sample of memory and CPU."""
+        if self.worker is None:
+            return
+        if has_attempts and (worker := self.worker()).id != self._named:
+            self._table.put(name_row(worker))
+            self._named = worker.id
+        worker_id = self.worker().id
+        schedules = list(self.schedules())
+        if (worker_id, schedules) != self._declared:
+            self._table.put(declaration_row(self.worker(), schedules, now))
+            self._declared = worker_id, schedules
+        if with_usage and self.usage is not None:
+            self._table.put(usage_row(self.usage(self.worker().id, now)))
 
     def _sum_up(self, seconds: Mapping[int, _Second]) -> None:
         """Turn buffered attempts into unsent sums."""
@@ -301,7 +327,8 @@ class HistoryRecorder:
         for (minute, key), count in counts.items():
             queue, task, outcome = key
             numbers = timed[minute, key]
-            run, wait = Histogram.of(numbers[1::3]), Histogram.of(self._waits(queue, numbers[::3], numbers[2::3]))
+            run = Histogram.of(numbers[1::3])
+            wait = Histogram.of(self._waits(queue, starts=numbers[::3], dues=numbers[2::3]))
             before = self._unsent.get((minute, queue, task))
             sizes = calls[minute, key]
             figures = {_OUTCOMES[outcome]: count, "last_success": successes.get((minute, key), 0)}
@@ -311,7 +338,9 @@ class HistoryRecorder:
             del self._unsent[oldest]
 
     def _waits(self, queue: str, starts: list[int], dues: list[Micros]) -> Iterable[Micros]:
-        offset, resumed = self._offset, last_resume(queue, self._resumed) or None
+        """Return how long each job waited to start, since its due time or since the queue was resumed."""
+        offset = self._offset
+        resumed = last_resume(queue, self._resumed) or None
         if resumed is not None and dues and min(dues) < resumed:
             # The second of tolerance is for the error of the offset. Jobs that started earlier ran before the pause.
             earliest = resumed - offset - SECOND
@@ -323,7 +352,8 @@ class HistoryRecorder:
         pending = 0
         while self._unconfirmed is not None or self._unsent:
             if self._unconfirmed is None:
-                entries, self._unsent = [(*key, activity) for key, activity in self._unsent.items()], {}
+                entries = [(*key, activity) for key, activity in self._unsent.items()]
+                self._unsent = {}
                 self._sequence += 1
                 data = json.encode(Batch(self._writer, self._sequence, entries)).decode()
                 self._unconfirmed = HistoryRow(PENDING, int.from_bytes(os.urandom(6), "big"), data)

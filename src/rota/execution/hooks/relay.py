@@ -1,8 +1,8 @@
 """Passes lost attempts from the worker that rescued them to one that has their task's failure hooks.
 
-Any worker rescues any job, whatever code it runs. It calls the hooks that it has, and leaves a notice that names them. A worker
-that knows the task and has other hooks takes the notice and calls those. Notices are rows of a `SeriesTable`, which
-every built-in store has whether or not history is recorded.
+Any worker may rescue any job, even of a task that is unknown there. The rescuer calls its own hooks, and leaves a notice that
+names the called hooks. A worker that knows the task takes the notice and calls the remaining hooks. Notices are rows of a
+`SeriesTable`, which every built-in store has whether or not history is recorded.
 """
 
 from __future__ import annotations
@@ -67,7 +67,8 @@ class HookRelay:
         if self._table is None or not self._unsent:
             return
         try:
-            self._leave(self._table, worker)
+            if notices := self._notices_for_others(worker):
+                self._write(self._table, notices)
         except StoreUnavailable:
             raise
         except StoreError as error:
@@ -87,14 +88,22 @@ class HookRelay:
             self._warn(error)
             return []
 
-    def _leave(self, table: SeriesTable, worker: str) -> None:
+    def _notices_for_others(self, worker: str) -> list[Notice]:
+        """Return a notice for each buffered task that another worker knows, or that this worker does not know."""
         elsewhere = {task for other in self._store.workers() if other.id != worker for task in other.tasks}
         by_task: dict[str, list[Lost]] = {}
         for job in self._unsent:
             if job.task in elsewhere or job.task not in self._tasks:
                 by_task.setdefault(job.task, []).append(job)
-        notices = [Notice(task, jobs, list(map(_name, self._hooks.of(When.FAILURE, task)))) for task, jobs in by_task.items()]
-        while notices:
+        notices = []
+        for task, jobs in by_task.items():
+            called = [_name(hook) for hook in self._hooks.of(When.FAILURE, task)]
+            notices.append(Notice(task, jobs, called))
+        return notices
+
+    def _write(self, table: SeriesTable, notices: list[Notice]) -> None:
+        """Append the notices and delete expired ones. Try again if another worker has changed the series meanwhile."""
+        while True:
             now, rows = table.read([SeriesRange(_VERSION)], self._now())
             expected, last = _version_in(rows)
             first = max(now, last + 1)
@@ -138,4 +147,6 @@ def _version(last: int) -> SeriesRow:
 def _version_in(rows: Sequence[SeriesRow]) -> tuple[str | None, int]:
     """Return the data of the version row, and the last position in use."""
     data = next((row.data for row in rows if row.series == _VERSION), None)
-    return data, next((last for _, (last, _) in decoded(rows, _VERSION, tuple[int, str])), 0)
+    for _position, (last, _nonce) in decoded(rows, _VERSION, tuple[int, str]):
+        return data, last
+    return data, 0

@@ -112,7 +112,13 @@ class _ForwardingAttempt(Attempt):
     progress = _forwarded("progress", None)
 
     def __init__(
-        self, job: Claimed, task: Task[..., Any, Any], worker: str, send: SendMessage, pipe: Connection[Any, Any]
+        self,
+        job: Claimed,
+        task: Task[..., Any, Any],
+        worker: str,
+        send: SendMessage,
+        pipe: Connection[Any, Any],
+        pacing: Pacing,
     ) -> None:
         self._send = send
         self._pipe = pipe
@@ -121,6 +127,10 @@ class _ForwardingAttempt(Attempt):
         self.signalled_at = -math.inf
         """When this process last got a stop signal that was not its worker's."""
         super().__init__(job, task, worker)
+        self.reservation, self.units = pacing
+
+    def note_signal(self) -> None:
+        self.signalled_at = monotonic()
 
     def must_stop(self) -> bool:
         # Until `claim_end`, the worker sends only requests to stop, which `serve` discards afterwards.
@@ -366,8 +376,7 @@ def _perform(
     if (job_log := None if log_mode == "off" else _ForwardingLog(log_mode, job.id, send)) is not None:
         stack.enter_context(capturing_prints())
     while True:
-        attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe)
-        attempt.reservation, attempt.units = pacing
+        attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe, pacing)
         pacing = None, NO_UNITS  # a replay is not another start
         if others:
             begin_batch(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
@@ -404,4 +413,4 @@ def _note_signal(_number: int, _frame: FrameType | None) -> None:
     This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
     """
     if (attempt := _running) is not None:
-        attempt.signalled_at = monotonic()
+        attempt.note_signal()

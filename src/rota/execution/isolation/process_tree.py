@@ -25,14 +25,16 @@ def kill_tree(pid: int, known: Collection[int] = ()) -> None:
     elif hasattr(os, "killpg"):
         others = members(pid).union(known) - {pid}
         # The leader goes first, or its task could see a program end, carry on and report success.
-        for target in [*others, -pid] if pid == os.getpid() else [pid, -pid, *others]:
+        targets = [*others, -pid] if pid == os.getpid() else [pid, -pid, *others]
+        for target in targets:
             with suppress(OSError):  # it has exited, or belongs to another user
                 os.kill(target, signal.SIGKILL)
 
 
 def terminate_programs(pid: int, known: Collection[int]) -> None:
     """Send SIGTERM to these `members` of the tree that `pid` leads, or to its group on a system that cannot list them."""
-    for target in set(known) - {pid} if known else {-pid}:
+    targets = set(known) - {pid} if known else {-pid}
+    for target in targets:
         with suppress(OSError):  # it has exited, or belongs to another user
             os.kill(target, signal.SIGTERM)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import importlib
 import logging
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -113,7 +113,14 @@ def _find(module: str, qualname: str, name: str, store: tuple[str, bytes | None]
 
 def _tasks_in(value: Any) -> Iterator[Task[..., Any, Any]]:
     """Yield the value or its items if they are tasks, and the tasks that stacked decorators have wrapped in them."""
-    for item in value.values() if type(value) is dict else value if type(value) in (list, tuple) else [value]:
+    items: Iterable[Any]
+    if type(value) is dict:
+        items = value.values()
+    elif type(value) in (list, tuple):
+        items = value
+    else:
+        items = [value]
+    for item in items:
         task = item
         while isinstance(task, Task):
             yield task

@@ -83,7 +83,8 @@ class AttemptLog:
             self.append(machine_now(), level, logger, text)
             return
         text = _TERMINAL_CODE.sub("", text)
-        for line in text.split("\n") if len(text) > LINE_BYTES // 2 else (text,):
+        lines = text.split("\n") if len(text) > LINE_BYTES // 2 else [text]
+        for line in lines:
             data = escape(line[: LINE_BYTES + 1]).encode()
             kept = data.decode() if len(data) <= LINE_BYTES else data[:LINE_BYTES].decode(errors="ignore") + CUT
             self.append(machine_now(), level, logger, kept)

@@ -116,6 +116,8 @@ def _handle(data: RecordData, job: CurrentJob | None) -> None:
         logger.handle(record)
     elif data.filtered or logger.filter(record):
         for each in loggers_above(logger):
-            for handler in () if each.name in data.handled else each.handlers:
+            if each.name in data.handled:
+                continue
+            for handler in each.handlers:
                 if record.levelno >= handler.level:
                     handler.handle(record)

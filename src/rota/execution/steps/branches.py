@@ -93,11 +93,12 @@ class Branches:
             if arrival is None or arrival <= self.last_arrival:
                 return
             self.last_arrival = arrival
-            for call, parked in list(self._parked.items()) if self._run.halt is None else ():
-                if call.waits and not self._is_ending:
-                    self._unpark(call)
-                    self._replay.look(call)
-                    parked.wake()
+            if self._run.halt is None:
+                for call, parked in list(self._parked.items()):
+                    if call.waits and not self._is_ending:
+                        self._unpark(call)
+                        self._replay.look(call)
+                        parked.wake()
             self._wake_first()
 
     async def park(self, call: Call, suspend: Suspend, last_arrival: Micros | None = None) -> None:

@@ -154,19 +154,20 @@ class Errors:
         with self._run.lock:
             self._peers = None
             self.latest.pop(call.step, None)
-            for each in list(self._open) if self._run.halt is None else ():
-                if each.call.event is not None:  # it still waits for its turn, so no task that exists can have seen it
-                    each.peers = self.peers() or each.peers
-                    continue
-                went_on = each.is_behind(call, main)
-                # A manual retry repeats a gather or a wait unless its error is saved permanently.
-                if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
-                    self._save(each)
-                    due = True
-                    continue
-                due |= went_on and not each.went_on
-                each.went_on |= went_on
-                each.is_read |= not each.is_unread
+            if self._run.halt is None:
+                for each in list(self._open):
+                    if each.call.event is not None:  # it still waits for its turn, so no task that exists can have seen it
+                        each.peers = self.peers() or each.peers
+                        continue
+                    went_on = each.is_behind(call, main)
+                    # A manual retry repeats a gather or a wait unless its error is saved permanently.
+                    if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
+                        self._save(each)
+                        due = True
+                        continue
+                    due |= went_on and not each.went_on
+                    each.went_on |= went_on
+                    each.is_read |= not each.is_unread
         return due
 
     def forget_uncaught(self, leaving: BaseException) -> bool:

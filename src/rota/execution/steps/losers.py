@@ -67,7 +67,9 @@ class Losers:
         """If the run has been suspended, queue which waits the job has given up or taken up again. Replays do not read that."""
         with self._run.lock:
             saved = self._journal.saved
-            for wait, is_cancelled in self._is_cancelled.items() if isinstance(self._run.halt, Suspend) else ():
+            if not isinstance(self._run.halt, Suspend):
+                return
+            for wait, is_cancelled in self._is_cancelled.items():
                 marks = next(number for number in count() if cancel_mark(wait, number) not in saved)
                 if wait in saved and marks % 2 != is_cancelled:
                     self._journal.add_due(cancel_mark(wait, marks), "{}")
