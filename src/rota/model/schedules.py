@@ -25,7 +25,7 @@ class StoredSchedule(Struct, frozen=True):
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""
     inherited: tuple[str, ...] | None = None
-    """The options that follow the task. `None` if 0.3.0 wrote it last, so use `rules.schedule_options.inherited`."""
+    """The options that follow the task. `None` if 0.3.0 wrote it last, so use `rules.schedules.options.inherited`."""
     unknown: str = ""
     """The fields that a later release added, as JSON and nested as they were stored. The store writes them back."""
     inherited_key: tuple[tuple[str, Any], ...] | None = None

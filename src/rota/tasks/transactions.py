@@ -34,14 +34,17 @@ from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 log = logging.getLogger("rota")
 
 _OUTAGE_SECONDS = 3600.0
-"""How long the jobs of a committed transaction are offered to an unavailable store. A retry would repeat its writes."""
-_REJECTIONS = 8
+"""Seconds for which the jobs of a committed transaction are resent to an unavailable store.
+
+The time is long because a retry of the sending job would repeat the transaction's writes.
+"""
+_MAX_REJECTIONS = 8
 """How often a call is tried that the store rejects for an unknown reason. That takes about five seconds."""
 _READ_ONLY = "25006"
 
 _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
-"""Marks the context that ends a transaction, and goes on to the hooks. The work's other threads and tasks have older copies."""
-_users: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
+"""Marks the context that ends a transaction and then runs the hooks. The work's other threads and tasks have older copies."""
+_by_connection: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
 """The open transactions, by the `id` of their connection."""
 
 
@@ -64,31 +67,31 @@ class _State(Enum):
 
 
 class OpenTransaction:
-    """The transaction of one piece of work. Its coroutines never yield if that is `blocking`."""
+    """The transaction of one piece of work. The async methods never yield if the work is `blocking`."""
 
     def __init__(self, declared: Declared, work: Work, *, blocking: bool) -> None:
         self.name = f"the transaction {declared.name}"
         self.value: Any = None
         self.joins = False
-        """Whether the store is in its database."""
+        """Whether the store is in the transaction's database."""
         self._declared = declared
         self._work = work
         self._blocking = blocking
         self._may_await = False
         self._state = _State.OPEN
-        self._mark = object()
+        self._ending_mark = object()
         self._store, self._test = work.attempt.transaction_store()
         self._in_test = self._test is not None or self._store is None or self._store.url.startswith("memory:")
         self._turn = Turn("" if self._store is None else self._store.url)
         self._entered: Entered | None = None
         self._connection: DeclaredConnection | None = None
-        self._marked: object = None
-        """The adapter, if the transaction began with a savepoint by which to recognize it."""
+        self._savepoint_adapter: object = None
+        """The adapter, if the transaction began with the savepoint of `set_marker`."""
         self._watch = Watch()
         self._abort: Abort | None = None
         self._is_used_late: Callable[[], bool] | None = None
         self._connection_id = 0
-        self._later = AfterCommit(self.name, self._watch, self._check_open)
+        self._deferred = AfterCommit(self.name, self._watch, self._check_open)
 
     @property
     def is_open(self) -> bool:
@@ -96,7 +99,7 @@ class OpenTransaction:
 
     @property
     def locks_store(self) -> bool:
-        """Whether it keeps every worker from writing."""
+        """Whether the transaction keeps every worker from writing."""
         return self.is_open and self.joins and self._connection is not None and self._connection.system == "sqlite"
 
     def blocks(self, app: App) -> bool:
@@ -117,7 +120,8 @@ class OpenTransaction:
                 await guard.opened(self._keeps_snapshot)
         except BaseException as error:
             await self.close(error, None)
-            if isinstance(error, getattr(sys.modules.get("django.core.exceptions"), "SynchronousOnlyOperation", ())):
+            django_errors = sys.modules.get("django.core.exceptions")
+            if isinstance(error, getattr(django_errors, "SynchronousOnlyOperation", ())):
                 raise self._needs_sync_work() from error
             raise
         self._declared.is_elsewhere = not self.joins
@@ -127,13 +131,13 @@ class OpenTransaction:
         self._abort = Abort(self.name, self._work.attempt.job, self._watch, is_on_sqlite=is_on_sqlite)
 
     def interrupt(self) -> None:
-        """Abort it unless it ends soon. Any thread may call this."""
+        """Abort the transaction unless it ends soon. Any thread may call this."""
         if self._abort is not None:
             self._abort.request()
 
     def is_used_late(self) -> bool:
         """Return whether the work has left something uncommitted in its connection or objects since the commit."""
-        return self._is_used_late is not None and self._connection_id not in _users and self._is_used_late()
+        return self._is_used_late is not None and self._connection_id not in _by_connection and self._is_used_late()
 
     def connection_for(self, app: App, given: object) -> object:
         """Return the connection for a job, message or signal of this app. `given` is the caller's choice, or `None`."""
@@ -141,33 +145,40 @@ class OpenTransaction:
             return given
         if not self.is_open:
             has_ended = self._state is _State.FAILED or self._watch.has_ended()
-            if self._state is _State.COMMITTED or (has_ended and _ending.get() is self._mark):
+            if self._state is _State.COMMITTED or (has_ended and _ending.get() is self._ending_mark):
                 return None
             self._check_open()
-        return self._connection if self.joins and not app.eager else self._later
+        if self.joins and not app.eager:
+            return self._connection
+        return self._deferred
 
     def is_ending_here(self, declared: object) -> bool:
-        """Return whether a callback asks for it just before the commit. Raises for one that asks after the commit."""
-        if self._state is not _State.ENDING or _ending.get() is not self._mark:
+        """Return whether the caller is a callback just before the commit of `declared`. Raises after the commit."""
+        if self._state is not _State.ENDING or _ending.get() is not self._ending_mark:
             return False
         if self._watch.has_ended():
             raise ResourceError(f"{self.name} has ended, so a callback after its commit needs a transaction of its own")
         return declared is self._declared
 
     async def close(self, error: BaseException | None, record: Record | None) -> None:
-        """Write the record and let the function commit, or give it the error. Raises any other error."""
-        _ending.set(self._mark)
+        """Write the record and let the transaction's function commit, or pass `error` to that function.
+
+        Raises only an error other than `error`.
+        """
+        _ending.set(self._ending_mark)
         self._state = _State.ENDING
         try:
             if await self._end(error, record):
                 self._state = _State.COMMITTED
                 await self._after_commit(record)
         finally:
-            self._state = _State.COMMITTED if self._state is _State.COMMITTED else _State.FAILED
+            if self._state is not _State.COMMITTED:
+                self._state = _State.FAILED
             self._watch.close()
             if self._state is _State.FAILED:
                 self._is_used_late = None
-            self.value = self._entered = self._connection = self._marked = None  # an unclosed connection keeps its locks
+            # An unclosed connection keeps its locks, so drop every reference.
+            self.value = self._entered = self._connection = self._savepoint_adapter = None
             if self._work.guard is not None:
                 await self._work.guard.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
 
@@ -177,12 +188,16 @@ class OpenTransaction:
         return await self._connection.execute(self._store, keeps_snapshot_steps())
 
     def _takes_turns(self) -> bool:
-        """SQLite has one writer, and the sessions of a test that is rolled back share one connection."""
+        """Return whether the transaction must wait for the other transactions of this process.
+
+        SQLite has one writer, and the sessions of a test that is rolled back share one connection.
+        """
         if self._test is not None and not self._test.has_worker:
             return True
         return self._store is not None and self._store.url.startswith("sqlite:") and not self._declared.is_elsewhere
 
     async def _begin(self, *, is_async: bool) -> None:
+        """Check the yielded connection, begin and watch its transaction, and set `joins`."""
         if self.value is None:
             raise ResourceError(f"{self.name} yields nothing: yield its connection or session")
         try:
@@ -195,7 +210,7 @@ class OpenTransaction:
             raise ResourceError(f"{self.name} yields {adapter.name}: make its function async")
         if adapter.name == "a Django connection" and not self._blocking:
             raise self._needs_sync_work()
-        if _users.setdefault(id(connection.native), self) is not self:
+        if _by_connection.setdefault(id(connection.native), self) is not self:
             raise ResourceError(
                 f"{self.name} yields a connection that another job or step is using, whose commit would include these writes: "
                 "open a connection in the function, or take one from a pool"
@@ -207,10 +222,12 @@ class OpenTransaction:
                 f"{self.name} yields {adapter.name} that commits each statement: yield it inside a transaction, such as "
                 "`with connection.transaction():` or Django's `with atomic():`, and not from an AUTOCOMMIT engine"
             )
-        self._watch, self._later = watch, AfterCommit(self.name, watch, self._check_open)
+        self._watch = watch
+        self._deferred = AfterCommit(self.name, watch, self._check_open)
         watch.before_commit = self._refuse_early_commit
         self.joins = self._store is not None and await connection.join(self._store)
-        self._marked = adapter if await set_marker(adapter) else None
+        if await set_marker(adapter):
+            self._savepoint_adapter = adapter
 
     def _needs_sync_work(self) -> ResourceError:
         return ResourceError(
@@ -218,7 +235,7 @@ class OpenTransaction:
             "task or step that is not async, and not through sync_to_async"
         )
 
-    def _announce(self) -> None:
+    def _log_guarantee(self) -> None:
         """Log each guarantee once. Only the end of the work shows which connections a session uses."""
         level = logging.WARNING
         if not self.joins:
@@ -243,11 +260,14 @@ class OpenTransaction:
             log.log(level, "%s %s", self.name, guarantee)
 
     def _is_for(self, app: App) -> bool:
-        """Another app, such as an outbox, may have its store in this database although the job's app does not."""
+        """Return whether this object handles what `app` sends with the yielded connection as an explicit argument.
+
+        Another app, such as an outbox, may have its store in this database although the job's app does not.
+        """
         return self.joins or app.eager or (app._lazy_store.is_open and app.store is self._store)
 
     def _check_open(self) -> None:
-        if not (self.is_open or (self._state is _State.ENDING and _ending.get() is self._mark)):
+        if not (self.is_open or (self._state is _State.ENDING and _ending.get() is self._ending_mark)):
             raise too_late(f"nothing can be sent in {self.name}")
 
     def _refuse_early_commit(self) -> None:
@@ -260,16 +280,18 @@ class OpenTransaction:
             )
 
     async def _end(self, error: BaseException | None, record: Record | None) -> bool:
-        """Return whether the function has ended without an error."""
+        """Write the record and run the transaction's function to its end. Return whether there was no error."""
         failure = None
         try:
             await self._before_exit(error, record)
         except BaseException as raised:  # noqa: BLE001  # raised below
             error = failure = raised
-        aborted = None if self._abort is None else self._abort.withdraw()
+        aborted = None
+        if self._abort is not None:
+            aborted = self._abort.withdraw()
         error = error or aborted
         if self._connection is not None:
-            _users.pop(id(self._connection.native), None)
+            _by_connection.pop(id(self._connection.native), None)
         if error is not None and not self.joins:
             self._state = _State.FAILED
         was_open = not self._watch.has_ended()
@@ -280,7 +302,7 @@ class OpenTransaction:
             if aborted is None:  # otherwise its rollback has found the connection gone
                 if error is not None or self.joins:  # the record shows whether it has committed
                     raise
-                self._after_error(raised)
+                self._raise_unless_committed(raised)
         finally:
             self._turn.end()
         if error is not None and was_open and self._watch.has_committed():
@@ -292,16 +314,17 @@ class OpenTransaction:
             raise failure
         return error is None
 
-    def _after_error(self, error: Exception) -> None:
-        """Go on if the function's error followed its commit, because the jobs are still to be stored. Otherwise raise it."""
+    def _raise_unless_committed(self, error: Exception) -> None:
+        """Raise the function's error, but only log an error that followed the commit: the jobs must still be stored."""
         if self._watch.has_committed():
             log.error("%s has committed, and then raised %s", self.name, kind_and_message(error), exc_info=error)
             return
-        if self._later.pending_callbacks() and not self._watch.is_discarded():
+        if self._deferred.pending_callbacks() and not self._watch.is_discarded():
             error.add_note(f"{self.name} may have committed, and nothing that was sent in it is stored: a retry must send it")
         raise error
 
     async def _before_exit(self, error: BaseException | None, record: Record | None) -> None:
+        """Unless there is an error, check that the transaction can commit, and write the record."""
         if (connection := self._connection) is not None:
             async with connection.locked():  # a branch may be in the middle of an enqueue
                 pass
@@ -310,13 +333,13 @@ class OpenTransaction:
         blocking = self._blocking or (self.joins and connection is not None and connection.blocking)
         try:
             self._check_intact()
-            self._later.drop_rolled_back()
+            self._deferred.drop_rolled_back()
             if connection is not None:
                 await connection.flush()  # before the record, which locks the job
-                await self._check_same()
+                await self._check_not_restarted()
                 if not self.joins:
                     await check_not_aborted(self.value, blocking=connection.blocking)
-            self._announce()
+            self._log_guarantee()
             self._is_used_late = self._watch.late_use()
             if record is not None:
                 await record.before_commit(blocking=blocking, joins=self.joins)
@@ -333,6 +356,7 @@ class OpenTransaction:
             raise ResourceError(f"{self.name} cannot commit, because {Aborted.why}") from None
 
     def _check_intact(self) -> None:
+        """Raise if the transaction has failed, or if the task or step has ended the transaction itself."""
         if self._watch.has_failed():
             raise Aborted
         if not self._watch.has_ended():
@@ -344,8 +368,8 @@ class OpenTransaction:
         # A retry would repeat the writes that are committed.
         self._work.fail(Abandon(f"{problem.format('committed')}: {remedy.format('commit()')}"))
 
-    async def _check_same(self) -> None:
-        if self._marked is not None and not await release_marker(self._marked):
+    async def _check_not_restarted(self) -> None:
+        if self._savepoint_adapter is not None and not await release_marker(self._savepoint_adapter):
             problem = (
                 f"{self.name} ended before its task or step returned, through a SQL statement or an error that makes the "
                 "database roll back, such as a deadlock: let such an error propagate"
@@ -353,6 +377,7 @@ class OpenTransaction:
             self._work.fail(Abandon(problem) if self.joins else ResourceError(problem))  # it may have committed
 
     async def _after_commit(self, record: Record | None) -> None:
+        """Verify that the function has really committed, and then send the deferred jobs, messages and signals."""
         is_left_open = self._watch.is_left_open()
         if is_left_open and self._connection is not None and session_of(self._connection.native) is None:
             self._is_used_late = None  # the transaction of a test would count as a new one
@@ -373,12 +398,19 @@ class OpenTransaction:
                     "inside a block that commits, such as `with Session.begin() as session:`"
                 )
             )
-        if calls := self._later.committed():
-            self._send(calls) if self._blocking else await run_lending_loop(lambda: self._send(calls))
+        if calls := self._deferred.committed():
+            if self._blocking:
+                self._send(calls)
+            else:
+                await run_lending_loop(lambda: self._send(calls))
 
     def _send(self, calls: list[Callable[[], object]]) -> None:
-        """A call that the store refuses fails the job for good: a retry that finds its writes done would hide the loss."""
-        give_up_at, refusals = monotonic() + _OUTAGE_SECONDS, []
+        """Make the calls that were deferred until the commit.
+
+        A call that the store refuses fails the job for good: a retry that finds its writes done would hide the loss.
+        """
+        give_up_at = monotonic() + _OUTAGE_SECONDS
+        refusals = []
         for call in calls:
             try:
                 self._send_one(call, give_up_at)
@@ -390,17 +422,22 @@ class OpenTransaction:
             self._work.fail(Abandon(f"{self.name} has committed, but the store refused a part of what it sent: {refusals[0]}"))
 
     def _send_one(self, call: Callable[[], object], give_up_at: float) -> None:
-        delay, rejections = 0.05, 0
+        delay = 0.05
+        rejections = 0
         while True:
             try:
-                call.run() if isinstance(call, Deferred) else call()
+                if isinstance(call, Deferred):
+                    call.run()
+                else:
+                    call()
                 return
             except StoreUnavailable as error:
                 if error.for_good or self._work.attempt.interrupted or monotonic() >= give_up_at:
                     error.add_note(f"{self.name} has committed, so a retry repeats its writes")
                     raise
             except StoreError:
-                if (rejections := rejections + 1) == _REJECTIONS:
+                rejections += 1
+                if rejections == _MAX_REJECTIONS:
                     raise
             time.sleep(delay)
             delay = min(2 * delay, 1.0)

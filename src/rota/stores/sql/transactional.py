@@ -38,13 +38,13 @@ def finish_steps(
 ) -> Steps[None]:
     """Record an attempt's outcome, progress and last stream items, fenced by its claim like `Store.finish`.
 
-    `others` are the completions of the other items of its batch.
+    `others` are the completions of the other items of the attempt's batch.
 
     The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not touched,
     because every claim under the limit would wait for their lock. The job's permits stop counting at the commit, and its worker
     releases them when the task function returns.
 
-    Raises `LeaseLost` if the attempt no longer owns the job, and `MoveRefused` if it has already finished it.
+    Raises `LeaseLost` if the attempt no longer owns the job, and `MoveRefused` if the attempt has already finished the job.
     """
     completions = [own, *others]
     if progress is not None:
@@ -56,9 +56,11 @@ def finish_steps(
         else:
             found = yield query, params
         finished.update(row[0] for row in found)
-    for refused in (each for each in completions if each.id not in finished):
-        state = yield from attempt_state(worker, refused.id, refused.claim)
-        _raise_not_running(refused, state, (yield from _row(refused.id)))
+    for completion in completions:
+        if completion.id not in finished:
+            state = yield from attempt_state(worker, completion.id, completion.claim)
+            job = yield from _row(completion.id)
+            _raise_not_running(completion, state, job)
     if items:
         yield add_links_call(own.id, items)
 
@@ -67,7 +69,8 @@ def save_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], step: tuple[str, str], items: Sequence[Link]
 ) -> Steps[Appended]:
     """Like `ExtendedStore.append_step`, just before the caller commits. Until then the job is locked, so it cannot end."""
-    if (refused := (yield from refusal_steps(worker, job, claim, known))) is not None:
+    refused = yield from refusal_steps(worker, job, claim, known)
+    if refused is not None:
         return refused
     yield from mark_steps(worker, job, claim)
     if items:
@@ -80,7 +83,8 @@ def close_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], entries: Sequence[tuple[str, str]]
 ) -> Steps[Appended | None]:
     """Before `finish_steps`, check the links that the job's success rests on, and add the last entries to its steps."""
-    if (refused := (yield from refusal_steps(worker, job, claim, known))) is None and entries:
+    refused = yield from refusal_steps(worker, job, claim, known)
+    if refused is None and entries:
         yield from mark_steps(worker, job, claim)
         for name, result in entries:
             yield "insert_step", {"job_id": job, "name": name, "result": result}
@@ -99,8 +103,8 @@ def attempt_state(worker: str, id: str, claim: int) -> Steps[State | None]:
     attempts = yield "attempts", {"ids": [id]}
     if claim in (rows.attempt(attempt).claim for attempt in attempts):
         return None
-    still = yield from _row(id)  # the records may have been deleted with the job
-    return State.SUCCEEDED if still is not None else None
+    row = yield from _row(id)  # the records may have been deleted with the job
+    return None if row is None else State.SUCCEEDED
 
 
 def _row(id: str) -> Steps[JobRow | None]:

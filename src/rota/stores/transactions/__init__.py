@@ -67,7 +67,9 @@ def needs_thread(connection: object) -> bool:
 
 def any_adapter(connection: object) -> Any:
     """Like `adapter_for`, also for the connection of an `@app.transaction`."""
-    return connection if isinstance(connection, TwoWayAdapter) else adapter_for(connection)
+    if isinstance(connection, TwoWayAdapter):
+        return connection
+    return adapter_for(connection)
 
 
 def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
@@ -139,7 +141,10 @@ async def achecked_dialect(store: Store, adapter: AsyncConnectionAdapter) -> Dia
 
 
 def _check_not_declared(store: Store, adapter: object) -> None:
-    """The commit records the work as done, so a crash after it would lose what is still to be sent."""
+    """Raise `ConfigError` if the adapter is a declared transaction that cannot defer calls for another store.
+
+    The commit records the work as done, so a crash after the commit would lose what is still to be sent.
+    """
     if isinstance(adapter, TwoWayAdapter) and not isinstance(adapter, Deferring):
         raise ConfigError(
             f"{adapter.name} is open, and cannot include a job, message or signal for the store {store.url}, which is in "
@@ -176,7 +181,7 @@ def adapter_for(connection: object) -> ConnectionAdapter | AsyncConnectionAdapte
 
 
 def adapter_class(value: object) -> Callable[[Any], ConnectionAdapter | AsyncConnectionAdapter] | None:
-    """Return `None` if the value is no supported connection. A transparent proxy has its target's `__class__`."""
+    """Return the adapter factory for a supported connection, or `None`. A transparent proxy has its target's `__class__`."""
     return _adapter_of_type(type(value)) or _adapter_of_type(value.__class__)
 
 
@@ -191,7 +196,7 @@ def _adapter_of_type(cls: type) -> Callable[[Any], ConnectionAdapter | AsyncConn
 
 
 def _unwrapped(connection: object) -> object:
-    """Return the connection behind the proxies of tracing libraries, so that every proxy of it shares its lock."""
+    """Return the connection behind the proxies of tracing libraries, so that all proxies share one lock."""
     while type(connection) is not connection.__class__:
         inner = getattr(connection, "__wrapped__", None)
         if inner is connection or not isinstance(inner, connection.__class__):

@@ -28,7 +28,7 @@ class Activity(Enum):
 
 @runtime_checkable
 class ConnectionAdapter(Protocol):
-    """Wraps a caller's synchronous connection. It never ends or alters a transaction that the caller opened.
+    """Wraps a caller's synchronous connection. An adapter never ends or alters a transaction that the caller opened.
 
     The dialect translates driver errors.
     """
@@ -55,8 +55,8 @@ class ConnectionAdapter(Protocol):
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
         """Run the steps in the caller's transaction.
 
-        If none is open, they begin one, as the caller's own statements would. In autocommit mode they run in one transaction,
-        which is then committed.
+        If no transaction is open, the steps begin one, as the caller's own statements would. In autocommit mode the steps run
+        in one transaction, which is then committed.
         """
         ...
 
@@ -90,14 +90,14 @@ class AsyncConnectionAdapter(Protocol):
 
 
 class TwoWayAdapter:
-    """A connection that is its own adapter, for sync and async calls: that of an `@app.transaction`."""
+    """The connection of an `@app.transaction`, which is its own adapter for both sync and async calls."""
 
     name: str
     native: Any
 
 
 class Deferring(TwoWayAdapter):
-    """Stands for a transaction that no store joins. Calls fall back to its `after_commit`, so they may block."""
+    """Stands for a transaction that no store joins. Calls fall back to `after_commit`, and so may block."""
 
     @property
     def system(self) -> str:
@@ -114,18 +114,18 @@ class Deferring(TwoWayAdapter):
 
 
 class Watch:
-    """Observes the transaction of an `@app.transaction`. Only `abort` does I/O. For an unknown driver, it sees nothing."""
+    """Observes the transaction of an `@app.transaction`. Only `abort` does I/O. An unknown driver shows nothing."""
 
     def __init__(self, transaction: Uncommitted | None = None) -> None:
         self.transaction = transaction
         self.before_commit: Callable[[], None] = lambda: None
-        """Called if the driver announces a commit, which it prevents by raising."""
+        """Called if the driver announces a commit. The callback prevents the commit by raising."""
 
     def has_ended(self) -> bool:
         return self.transaction is not None and not self.transaction.is_open()
 
     def has_committed(self) -> bool:
-        """Return whether it is known that the database has confirmed the commit."""
+        """Return whether the database is known to have confirmed the commit."""
         return self.transaction is not None and self.transaction.is_committed
 
     def has_failed(self) -> bool:
@@ -133,11 +133,11 @@ class Watch:
         return False
 
     def is_discarded(self) -> bool:
-        """Return whether it is known to have ended without a commit."""
+        """Return whether the transaction is known to have ended without a commit."""
         return self.transaction is not None and self.transaction.is_discarded
 
     def is_left_open(self) -> bool:
-        """Return whether the connection is still in it. A pool may have given the connection to another thread."""
+        """Return whether the connection is still in the transaction. A pool may have given the connection to another thread."""
         return self.transaction is not None and self.transaction.is_open() and not self.transaction.ended
 
     def savepoint(self) -> Callable[[], bool]:
@@ -145,7 +145,7 @@ class Watch:
         return lambda: True
 
     def has_other_connections(self) -> bool:
-        """Return whether it includes further connections, which commit first."""
+        """Return whether the transaction includes further connections, which commit first."""
         return False
 
     def late_use(self) -> Callable[[], bool]:
@@ -201,7 +201,7 @@ def in_utf8(steps: Steps[T], dialect: Dialect, connection: object) -> Steps[T]:
 
 
 def if_needed(check: Steps[None]) -> Steps[None] | None:
-    """Return the steps of a check, or `None` if it has no query to run and so needs no transaction."""
+    """Return the steps of a check, or `None` if the check has no query to run and so needs no transaction."""
     first = next(check, None)
     return None if first is None else _resumed(check, first)
 

@@ -51,19 +51,27 @@ class DeclaredConnection(TwoWayAdapter):
         try:
             if self.system == "sqlite":
                 await self.execute(store, lock_steps())
+            elif self.blocking:
+                checked_dialect(store, self._adapter)
             else:
-                checked_dialect(store, self._adapter) if self.blocking else await achecked_dialect(store, self._adapter)
+                await achecked_dialect(store, self._adapter)
         except (WrongDatabase, NotSupported):
             return False
         return True
 
     async def execute(self, store: Store, steps: Steps[T]) -> T:
         async with self.locked():
-            return run_steps(store, self._adapter, steps) if self.blocking else await arun_steps(store, self._adapter, steps)
+            if self.blocking:
+                return run_steps(store, self._adapter, steps)
+            return await arun_steps(store, self._adapter, steps)
 
     async def flush(self) -> None:
         """Send the writes that a SQLAlchemy session has kept back."""
-        if (flush := getattr(self.native, "flush", None)) is not None and (flushing := flush()) is not None:
+        flush = getattr(self.native, "flush", None)
+        if flush is None:
+            return
+        flushing = flush()
+        if flushing is not None:  # the session is async
             await flushing
 
     @asynccontextmanager
@@ -99,6 +107,7 @@ class DeclaredConnection(TwoWayAdapter):
         return transaction
 
     def _call(self, method: str, *args: object, **options: object) -> Any:
+        """Call a method of the adapter and block for the result. An async adapter runs on its own event loop."""
         if self.blocking:
             with connection_lock(self.native):
                 self._check_open()
@@ -110,14 +119,14 @@ class DeclaredConnection(TwoWayAdapter):
             )
         from asyncio import run_coroutine_threadsafe
 
-        return run_coroutine_threadsafe(self._when_free(self._acall(method, *args, **options)), self._loop).result()
+        return run_coroutine_threadsafe(self._with_lock(self._acall(method, *args, **options)), self._loop).result()
 
-    async def _when_free(self, call: Coroutine[Any, Any, T]) -> T:
+    async def _with_lock(self, call: Coroutine[Any, Any, T]) -> T:
         async with self.locked():
             return await call
 
     async def _acall(self, method: str, *args: object, **options: object) -> Any:
-        """The caller holds the connection's async lock."""
+        """Call a method of the adapter from a coroutine. The caller holds the connection's async lock."""
         if self.blocking:
             return self._call(method, *args, **options)
         self._check_open()
@@ -144,7 +153,11 @@ class AfterCommit(Deferring):
         return [call for call, _ in self._calls]
 
     def drop_rolled_back(self) -> None:
-        """Decide before the commit, after which an error in Django's `on_commit` callbacks would hide the answer."""
+        """Drop the calls whose savepoint was rolled back.
+
+        Call this before the commit. Afterwards, an error in Django's `on_commit` callbacks would hide which savepoints were
+        kept.
+        """
         with self._lock:
             self._calls = [(call, lambda: True) for call, is_kept in self._calls if is_kept()]
 

@@ -32,13 +32,13 @@ def is_aborted(error: BaseException) -> bool:
 async def activity_of(value: object, *, blocking: bool) -> Activity | None:
     """Return what a commit would write, or `None` if that is unknown. A transaction on Postgres is never only `OPEN`.
 
-    Raises `Aborted`. If `blocking`, it never yields.
+    Raises `Aborted`. If `blocking`, the coroutine never yields.
     """
     return await _inspect(value, _HAS_WRITTEN, blocking)
 
 
 async def check_not_aborted(value: object, *, blocking: bool) -> None:
-    """Raise `Aborted`, with a query that cannot itself fail on a server that only speaks Postgres's protocol."""
+    """Raise `Aborted` if the transaction has failed. The query also works on servers that only speak Postgres's protocol."""
     await _inspect(value, "select 1", blocking)
 
 
@@ -110,7 +110,8 @@ def _has_row(connection: Any, query: str) -> bool:
     if session_of(connection) is not None:
         connection = connection.connection()
     if hasattr(connection, "exec_driver_sql"):
-        return bool((result := connection.exec_driver_sql(query)).returns_rows and result.first())
+        result = connection.exec_driver_sql(query)
+        return bool(result.returns_rows and result.first())
     with closing(connection.cursor()) as cursor:
         cursor.execute(query)
         return cursor.description is not None and cursor.fetchone() is not None
@@ -121,4 +122,5 @@ async def _ahas_row(connection: Any, query: str) -> bool:
         return bool(await connection.run_sync(_has_row, query))
     if hasattr(connection, "fetchval"):
         return await connection.fetchval(query) is not None
-    return await (await connection.execute(query)).fetchone() is not None
+    cursor = await connection.execute(query)
+    return await cursor.fetchone() is not None

@@ -19,7 +19,7 @@ _scopes: ContextVar[tuple[ConnectionScope, ...]] = ContextVar("rota_scopes", def
 class ConnectionScope:
     """While open, routes an app's enqueues through one connection, in this context and in contexts copied from it.
 
-    Asyncio tasks started inside the scope belong to it, and other threads do not. After it exits, it applies nowhere.
+    Asyncio tasks started inside the scope belong to the scope, and other threads do not. A closed scope applies nowhere.
     """
 
     __slots__ = ("_open", "connection", "loop", "owner")
@@ -33,7 +33,8 @@ class ConnectionScope:
     def __enter__(self) -> None:
         if self._open:
             raise ConfigError("this connection scope is already open: call app.within(connection) for each `with` block")
-        self._open, self.loop = True, running_loop()
+        self._open = True
+        self.loop = running_loop()
         _scopes.set((*_scopes.get(), self))
 
     def __exit__(self, *_: object) -> None:

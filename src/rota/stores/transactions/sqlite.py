@@ -41,10 +41,14 @@ class SqliteConnection:
             raise dialect.meaning(error) from error
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        """Only in tests and for `begin`: sqlite3 shows a rollback to nothing but its one trace callback, which may be used."""
+        """Follow the open transaction, but only in tests and for `begin`.
+
+        sqlite3 reports a rollback only to the connection's single trace callback, which the program may be using.
+        """
         if not (in_test and self.native.in_transaction):
             return None
-        return (_traces.get(id(self.native)) or _Trace(self.native)).follow(self.native)
+        trace = _traces.get(id(self.native)) or _Trace(self.native)
+        return trace.follow(self.native)
 
     def begin(self) -> Watch | None:
         begin, commits = begin_statement(self.native, autocommit_mode(self.native))
@@ -71,7 +75,10 @@ class SqliteConnection:
 
 
 class _Watch(Watch):
-    """It cannot abort: an interrupted write rolls the transaction back, and nothing would keep later ones from committing."""
+    """Observes a sqlite3 transaction, but cannot abort one.
+
+    An interrupted write rolls the transaction back, and nothing would keep later writes from committing.
+    """
 
     def late_use(self) -> Callable[[], bool]:
         connection: Any = self.transaction and self.transaction.connection()
@@ -90,7 +97,7 @@ class _Watch(Watch):
 
 
 class _Trace:
-    """Follows a connection's transactions as its trace callback, until it is closed or collected."""
+    """The trace callback that follows a connection's transactions, until the connection is closed or collected."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._transaction: Uncommitted | None = None
@@ -113,11 +120,16 @@ class _Trace:
 
     def _executed(self, statement: str) -> None:
         self.thread = threading.get_ident()
-        if self._transaction is not None and (found := _ending(statement)) and not statement.endswith(" rota_mark"):
-            if found[1]:  # it may have committed or discarded any of the jobs
-                self._transaction.calls.clear()
-            else:
-                self._transaction.end(discarded=bool(found[2]))
+        if self._transaction is None:
+            return
+        found = _ending(statement)
+        if found is None or statement.endswith(" rota_mark"):
+            return
+        ends_savepoint, rolls_back = found.groups()
+        if ends_savepoint:  # the statement may have committed or discarded any of the jobs
+            self._transaction.calls.clear()
+        else:
+            self._transaction.end(discarded=bool(rolls_back))
 
     def _closed(self, key: int) -> None:
         _traces.pop(key, None)
@@ -172,4 +184,6 @@ def begin_statement(connection: Connection, mode: int) -> tuple[str | None, bool
     if connection.in_transaction:
         return None, False
     commits = connection.isolation_level is None if mode == LEGACY_CONTROL else bool(mode)
-    return ("begin immediate" if commits else f"begin {connection.isolation_level or ''}"), commits
+    if commits:
+        return "begin immediate", True
+    return f"begin {connection.isolation_level or ''}", False

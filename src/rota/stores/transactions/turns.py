@@ -12,8 +12,8 @@ from rota._utils.fork import in_every_child
 from rota._utils.threads import interruptible_sleep
 from rota.errors import ResourceError
 
-_PATIENCE = 60.0
-"""Seconds for which one transaction may keep the others waiting. Then they try the database's lock."""
+_MAX_WAIT = 60.0
+"""Seconds for which one transaction may keep the others waiting. Then the others try the database's lock."""
 
 _lock = threading.Lock()
 _queues: dict[str, list[Turn]] = {}
@@ -28,8 +28,13 @@ class Turn:
         self._wake: Callable[[], None] = lambda: None
 
     async def wait(self, *, blocking: bool) -> None:
+        """Wait until this transaction is first in the queue, or another has stayed first for `_MAX_WAIT`."""
         woken = threading.Event()
-        sleep, self._wake = (None, woken.set) if blocking else interruptible_sleep()
+        sleep = None
+        if blocking:
+            self._wake = woken.set
+        else:
+            sleep, self._wake = interruptible_sleep()
         with _lock:
             queue = _queues.setdefault(self._database, [])
             if blocking and any(each._thread is self._thread for each in queue):
@@ -41,11 +46,15 @@ class Turn:
         waited_for = None
         while (first := queue[0]) not in (self, waited_for):
             waited_for = first
-            woken.wait(_PATIENCE) if sleep is None else await sleep(_PATIENCE)
+            if sleep is None:
+                woken.wait(_MAX_WAIT)
+            else:
+                await sleep(_MAX_WAIT)
 
     def end(self) -> None:
         with _lock:
-            if self not in (queue := _queues.get(self._database, [])):
+            queue = _queues.get(self._database, [])
+            if self not in queue:
                 return
             queue.remove(self)
             if queue:

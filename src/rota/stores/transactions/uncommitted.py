@@ -35,7 +35,7 @@ _IN_ERROR = 3
 """libpq's status of a failed transaction."""
 
 Stored = tuple[str, str | None, int]
-"""A job's id, with the name and the number of a link if it stands for that."""
+"""Identifies a job as `(id, None, 0)`, or a link by its job's id, its name and its number."""
 
 DELIBERATE = object()
 """The cause of a close that is meant to discard every job."""
@@ -107,18 +107,18 @@ class Uncommitted:
         """Identifies the savepoint to which the next enqueue belongs."""
         self.ended = False
         self.is_discarded = False
-        """Whether it is known to have ended with a rollback or a close."""
+        """Whether the transaction is known to have ended with a rollback or a close."""
         self.is_committed = False
-        """Whether it is known that the database has confirmed its commit."""
+        """Whether the database is known to have confirmed the commit."""
         self.is_joined_by_test = False
-        """Whether a test knows it, and releases it at its end."""
+        """Whether a test tracks the transaction, and calls `release` at teardown."""
         self.before_commit: Callable[[], None] | None = None
-        """Called last before SQLAlchemy commits it, which it prevents by raising."""
+        """Called just before SQLAlchemy commits. The callback prevents the commit by raising."""
         self._is_open = is_open
         self._pid = os.getpid()
 
     def is_open(self) -> bool:
-        """Return whether the transaction may still be open. It may be a later one, if the driver hid the end of this one."""
+        """Return whether the transaction may still be open. If the driver hid the end, a later transaction counts too."""
         if self.ended or self._pid != os.getpid() or (connection := self.connection()) is None:
             return False
         with suppress(Exception):  # each driver has its own error for a closed connection
@@ -160,9 +160,11 @@ class Uncommitted:
     def visible_steps(self) -> Steps[set[Stored]]:
         """Return which of the remembered jobs the connection sees, and which links with the remembered names."""
         ids = [call.id for call in self.calls if call.link is None]
-        seen: set[Stored] = {(row[0], None, 0) for row in (yield "get", {"ids": ids})}
+        jobs = yield "get", {"ids": ids}
+        seen: set[Stored] = {(row[0], None, 0) for row in jobs}
         for job, link in {(call.id, call.link) for call in self.calls if call.link is not None}:
-            seen.update((job, link, n) for n, _ in (yield "wait_links", {"job_id": job, "name": link}))
+            links = yield "wait_links", {"job_id": job, "name": link}
+            seen.update((job, link, number) for number, _ in links)
         return seen
 
     def report_among(self, discarded: set[Stored], cause: object) -> None:
@@ -175,7 +177,7 @@ class Uncommitted:
 
 
 open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
-"""By connection. Its pool, its driver or the garbage collector may end a transaction unnoticed."""
+"""The transaction of each connection. A pool, a driver or the garbage collector may end a transaction unnoticed."""
 
 
 def forget(connection: object, *, discarded: bool = False) -> None:
@@ -192,7 +194,8 @@ def has_failed(driver_connection: object) -> bool | None:
 
 def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = logging.WARNING) -> None:
     """Log each line whose writes were discarded."""
-    for call in {(call.subject, call.line): call for call in calls}.values():
+    last_of_each_line = {(call.subject, call.line): call for call in calls}
+    for call in last_of_each_line.values():
         message = f"{call} was discarded because {reason}"
         log.log(level, "%s", message)
         if call.observer is not None:
@@ -204,7 +207,9 @@ def close_cause() -> object:
     if tearing_down or _flask_request_failed():
         return DELIBERATE
     error = sys.exception()
-    return None if error is None or isinstance(error, GeneratorExit) else _identity(error)
+    if error is None or isinstance(error, GeneratorExit):
+        return None
+    return _identity(error)
 
 
 def _handled_exceptions() -> tuple[object, ...]:
@@ -217,9 +222,10 @@ def _handled_exceptions() -> tuple[object, ...]:
 
 
 def _identity(error: BaseException) -> object:
-    """An exception has no weak references, and a strong one would keep its frames' connections open.
+    """Return a value that identifies an exception without keeping the exception alive.
 
-    A later exception may get the same address, so this includes where it was caught.
+    An exception has no weak references, and a strong one would keep its frames' connections open. A later exception may get the
+    same address, so the value includes where the exception was caught.
     """
     traceback = error.__traceback__
     return id(error), type(error), traceback and (id(traceback.tb_frame), traceback.tb_lasti)
@@ -234,7 +240,7 @@ def _calling_line() -> str:
 
 @cache
 def _watch_flask() -> None:
-    """Note failed requests, because Flask has turned their exception into a response by the time that it tears them down."""
+    """Note failed requests, because Flask turns a request's exception into a response before the teardown."""
     flask = sys.modules["flask"]
 
     def note(_: object, response: Any = None, **__: object) -> None:

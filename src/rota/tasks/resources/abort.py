@@ -18,7 +18,7 @@ _GRACE = 0.5
 
 
 class Abort:
-    """Acts between `request` and `withdraw`. After that, a pool may have given the connection to other work."""
+    """Aborts one transaction, but never after `withdraw`: by then a pool may have given the connection to other work."""
 
     def __init__(self, name: str, job: Claimed, watch: Watch, *, is_on_sqlite: bool) -> None:
         self._name = name
@@ -31,14 +31,14 @@ class Abort:
         self._withdrawn = threading.Event()
 
     def request(self) -> None:
-        """Abort the transaction soon. Any thread may call this, and it does not block."""
+        """Abort the transaction after a grace period, without blocking. Any thread may call this."""
         try:
             threading.Thread(target=self._run_after_grace, name="rota-abort", daemon=True).start()
         except RuntimeError:  # the process has no thread left
             self._log_blocked()
 
     def run(self) -> None:
-        """Abort the transaction now. It blocks."""
+        """Abort the transaction now. This call blocks."""
         with self._lock:
             if self._watch is None or self._is_done:
                 return

@@ -41,12 +41,12 @@ _in_resource: ContextVar[tuple[Resource[Any], ...]] = ContextVar("rota_in_resour
 
 
 class Environment:
-    """Shared by the workers and inline runs that use one loop. `Runtime` counts its users."""
+    """One event loop and its open resources, shared by workers and inline runs. `Runtime` counts the users."""
 
     def __init__(self, events: EventLoop, resources: Sequence[Resource[Any]], *, borrowed: bool = False) -> None:
         self.events = events
         self.resources = resources
-        """The app's own list, which grows as modules are imported. It also identifies the app."""
+        """The app's own list of resources, which grows as modules are imported. The list also identifies the app."""
         self.borrowed = borrowed
         """Whether the loop is the program's."""
         self.values: dict[Resource[Any], Any] = {}
@@ -59,11 +59,11 @@ class Environment:
         """Called on the loop if its owner ends it while resources are open."""
         self.inherit(inherited())
         self._holders: list[ResourceHolder] = []
-        """Closed in reverse order. Replaced, not changed, so that any thread may read it."""
+        """The holders close in reverse order. The list is replaced, never changed, so that any thread may read it."""
         self._on_demand: dict[Resource[Any], ResourceHolder] = {}
         self._opening = threading.Lock()
         self._lock = threading.Lock()
-        """Guards the holders and `_closed`. Unlike `_opening`, it is not held while a hook runs."""
+        """Guards the holders and `_closed`. Unlike `_opening`, this lock is not held while a hook runs."""
         self._loop_waits = False
         """Whether a job blocks the loop until a resource is open."""
         self._pid = os.getpid()
@@ -82,7 +82,7 @@ class Environment:
 
     @property
     def ended(self) -> bool:
-        """Whether the environment is closed, or the program is ending the loop that it lent."""
+        """Whether the environment is closed, or the program is ending the borrowed loop."""
         loop = self.events.loop
         if self._closed or (loop is not None and loop.is_closed()):
             return True
@@ -106,27 +106,27 @@ class Environment:
         # A start-up hook may run a job, which cannot wait for that hook.
         if _in_resource.get() or (not watch and self.is_open(serves)):
             return True
-        for everywhere, group in groupby(self._missing(), lambda resource: resource.queues is None):
-            if everywhere and not self._open_together(list(group), stopping):
+        for for_all_queues, group in groupby(self._missing(), lambda resource: resource.queues is None):
+            if for_all_queues:
+                if not self._open_together(list(group), stopping):
+                    return False
+            elif not self._open_each_needed(list(group), serves, stopping):
                 return False
-            for resource in () if everywhere else group:
-                for _ in self.opening(resource, blocking=True) if _is_needed(resource, serves) else ():
-                    if (stopping is not None and stopping.is_set()) or self.ended:
-                        return False
         if watch and all(holder.on_demand for holder in self._holders):
-            self._hold([])
+            self._start_holder([])
         return True
 
     def can_open(self, resource: Resource[Any]) -> bool:
         """Return whether the caller may open this resource on demand. A hook may not wait for itself or a later one."""
         if resource not in self.resources or self.ended or self._pid != os.getpid():
             return False
-        return not any(self._missing([each]) and each not in self._later(resource) for each in _in_resource.get())
+        return not any(self._missing([each]) and each not in self._declared_after(resource) for each in _in_resource.get())
 
     def opening(self, resource: Resource[Any], *, blocking: bool) -> Iterator[None]:
         """Open a resource that has `queues`, once for all callers, and yield until it is open. Raises `ResourceError`.
 
-        If `blocking`, it pauses between the yields, and otherwise the caller does. It goes on opening if the caller leaves.
+        If `blocking`, this generator sleeps between the yields. Otherwise the caller must. The resource continues to open if
+        the caller stops iterating.
         """
         if resource in self.values:
             return
@@ -137,7 +137,7 @@ class Environment:
             holder = self._on_demand.get(resource)
             if holder is None or (holder.settled.is_set() and resource not in self.values):
                 self._holders = [each for each in self._holders if each is not holder]
-                holder = self._on_demand[resource] = self._hold_locked([resource])
+                holder = self._on_demand[resource] = self._start_holder_locked([resource])
         if blocks_loop:
             self._loop_waits = True
         try:
@@ -155,14 +155,28 @@ class Environment:
         if resource not in self.values:
             raise ResourceError(f"the worker or its event loop ended while resource {resource.name} was starting")
 
+    def _should_stop(self, stopping: threading.Event | None) -> bool:
+        return (stopping is not None and stopping.is_set()) or self.ended
+
+    def _open_each_needed(self, resources: Sequence[Resource[Any]], serves: Serves, stopping: threading.Event | None) -> bool:
+        """Open the resources whose queues are served, one at a time. Return false if a stop came first."""
+        for resource in resources:
+            if not _is_needed(resource, serves):
+                continue
+            for _ in self.opening(resource, blocking=True):
+                if self._should_stop(stopping):
+                    return False
+        return True
+
     def _open_together(self, resources: Sequence[Resource[Any]], stopping: threading.Event | None) -> bool:
+        """Open the resources with one holder. Return false if a stop came first."""
         with self._opening:
             if not (missing := self._missing(resources)):
                 return True
-            holder = self._hold(missing)
+            holder = self._start_holder(missing)
             try:
                 while not holder.settled.wait(POLL_INTERVAL):
-                    if (stopping is not None and stopping.is_set()) or self.ended:
+                    if self._should_stop(stopping):
                         holder.close()
                         return False
             except BaseException:
@@ -176,12 +190,12 @@ class Environment:
                 raise ResourceError("the event loop ended while resources were starting")
             return True
 
-    def _hold(self, resources: Sequence[Resource[Any]]) -> ResourceHolder:
+    def _start_holder(self, resources: Sequence[Resource[Any]]) -> ResourceHolder:
         with self._lock:
-            return self._hold_locked(resources)
+            return self._start_holder_locked(resources)
 
-    def _hold_locked(self, resources: Sequence[Resource[Any]]) -> ResourceHolder:
-        """Start a holder. It closes after those of later resources, which may use its own."""
+    def _start_holder_locked(self, resources: Sequence[Resource[Any]]) -> ResourceHolder:
+        """Start opening these resources. The caller holds `_lock`."""
         from rota.tasks.resources.holder import ResourceHolder
 
         if self._closed:
@@ -189,13 +203,26 @@ class Environment:
         context = self.context.copy()
         context.run(_in_resource.set, tuple(resources))
         holder = ResourceHolder(self.events.get(), context, resources, self.values, self._loop_ends)
-        later = set(self._later(resources[-1]) if resources else ())
-        at = next((at for at, each in enumerate(self._holders) if later.intersection(each.resources)), len(self._holders))
+        at = self._holder_position(resources)
         self._holders = [*self._holders[:at], holder, *self._holders[at:]]
         return holder
 
-    def _later(self, resource: Resource[Any]) -> Sequence[Resource[Any]]:
-        return self.resources[self.resources.index(resource) + 1 :] if resource in self.resources else ()
+    def _holder_position(self, resources: Sequence[Resource[Any]]) -> int:
+        """Return the index in `_holders` for a new holder of these resources.
+
+        Resources that were declared later may depend on these resources, and so must close first.
+        """
+        if resources:
+            later = set(self._declared_after(resources[-1]))
+            for at, holder in enumerate(self._holders):
+                if later.intersection(holder.resources):
+                    return at
+        return len(self._holders)
+
+    def _declared_after(self, resource: Resource[Any]) -> Sequence[Resource[Any]]:
+        if resource not in self.resources:
+            return ()
+        return self.resources[self.resources.index(resource) + 1 :]
 
     def close(self) -> None:
         """Close the resources, last first, and the loop if it is Rota's. Does not wait for a loop that cannot run."""
@@ -221,10 +248,12 @@ class Environment:
         return not self.blocked and not self.would_deadlock and self.events.get().is_running()
 
     def _missing(self, among: Sequence[Resource[Any]] | None = None) -> list[Resource[Any]]:
+        """Return the resources that are neither open nor overridden."""
         resources = self.resources if among is None else among
         return [resource for resource in resources if resource not in self.values and not resource.overrides]
 
     async def _loop_ends(self) -> None:
+        """Before a holder closes on an ending loop, call `on_end`, and wait for the jobs and the later holders."""
         from asyncio import current_task, wait
 
         if self.values:
@@ -233,7 +262,10 @@ class Environment:
             if self.jobs:
                 await wait(self.jobs, timeout=_JOB_GRACE)
         ending = [holder.task for holder in self._holders if holder.task is not None and holder.cancelled]
-        if (own := current_task()) in ending and (later := ending[ending.index(own) + 1 :]):
+        own = current_task()
+        if own not in ending:
+            return
+        if later := ending[ending.index(own) + 1 :]:
             await wait(later)
 
 

@@ -28,10 +28,10 @@ log = logging.getLogger("rota")
 class ResourceHolder:
     """Starts to open the resources on a running loop, and puts their values into `values` while they are open.
 
-    If the task is cancelled from outside, as `asyncio.run` does at its end, it awaits `on_cancel` and closes the resources.
+    If the holder's task is cancelled from outside, as at the end of `asyncio.run`, the task awaits `on_cancel` and closes the
+    resources.
 
-    A resource with `queues` has a holder to itself. If its hook is sync, it opens even while a job that waits for it blocks
-    the loop.
+    A resource with `queues` has its own holder. With a sync hook, that resource opens even while a waiting job blocks the loop.
     """
 
     def __init__(
@@ -110,7 +110,10 @@ class ResourceHolder:
 
     async def _enter(self, resource: Resource[Any]) -> None:
         try:
-            manager = await self._in_thread(resource.manager) if resource.is_sync_class else resource.manager()
+            if resource.is_sync_class:
+                manager = await self._in_thread(resource.manager)
+            else:
+                manager = resource.manager()
             if isinstance(manager, AbstractAsyncContextManager):
                 self._values[resource] = await manager.__aenter__()
                 self._exits.append((resource, partial(manager.__aexit__, None, None, None)))

@@ -56,7 +56,7 @@ class Resource(Generic[T]):
             raise ConfigError("a resource with per='job' opens only in the jobs that ask for it: omit queues")
         self.per = per
         self.queues = check_queues(queues)
-        """The queues whose workers open it at their start, or `None` if every worker does."""
+        """The queues whose workers open the resource at start-up, or `None` if every worker does."""
         self.manager = _manager_factory(function)
         """Returns a new context manager."""
         self.is_sync_class = inspect.isclass(function) and not issubclass(function, AbstractAsyncContextManager)
@@ -69,7 +69,8 @@ class Resource(Generic[T]):
         """`Runtime.opening` of the latest app that has this resource, if it has `queues`."""
         self.origin = current_origin()
         named: Any = getattr(function, "func", function)  # of a partial
-        named = named if hasattr(named, "__qualname__") else type(named)
+        if not hasattr(named, "__qualname__"):
+            named = type(named)
         self.module: str = "__main__" if named.__module__ == "__mp_main__" else named.__module__
         self.name = f"{self.module}.{named.__qualname__}"
         self.__doc__ = function.__doc__
@@ -81,7 +82,9 @@ class Resource(Generic[T]):
         """
         if self.overrides:
             return self.overrides[-1]
-        value: T = resource_scope.scope_for(self).get(self) if self.per == "job" else self.find(self)
+        if self.per != "job":
+            return self.find(self)
+        value: T = resource_scope.scope_for(self).get(self)
         return value
 
     async def aget(self) -> T:
@@ -93,7 +96,9 @@ class Resource(Generic[T]):
                 await sleep(POLL_INTERVAL)
             if has_waited:
                 await resource_scope.keep_rate_limits(blocking=False)
-        value: T = await resource_scope.scope_for(self).aget(self) if self.per == "job" and not self.overrides else self.get()
+        if self.per != "job" or self.overrides:
+            return self.get()
+        value: T = await resource_scope.scope_for(self).aget(self)
         return value
 
     @contextmanager
@@ -115,7 +120,7 @@ class Resource(Generic[T]):
 class Transaction(Resource[T]):
     """A database transaction for each task run, step or call of a batch. Create one with `@app.transaction`.
 
-    `get` and `aget` open it, and return the same connection or session for the rest of that work.
+    `get` and `aget` open the transaction, and return the same connection or session for the rest of that work.
     """
 
     is_transaction = True
@@ -123,7 +128,7 @@ class Transaction(Resource[T]):
     def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T]) -> None:
         super().__init__(function, find, "job")
         self.is_elsewhere = False
-        """Whether the last one was in another database than the store."""
+        """Whether the latest transaction was in another database than the store."""
         self.announced: set[str] = set()
         """The guarantees that this process has logged."""
 

@@ -27,9 +27,12 @@ T = TypeVar("T")
 
 
 def caller_left() -> bool:
-    """Return whether the coroutine that lent its loop to this inline run has been cancelled."""
-    loan, environment = loan_in_context.get(), current.get()
-    return loan is not None and loan.ended and environment is not None and environment.events.loop is loan.events.loop
+    """Return whether the coroutine on whose event loop this inline run executes has been cancelled."""
+    shared = loan_in_context.get()
+    environment = current.get()
+    if shared is None or environment is None:
+        return False
+    return shared.ended and environment.events.loop is shared.events.loop
 
 
 def _is_on_another_loop(environment: Environment, events: EventLoop) -> bool:
@@ -60,7 +63,7 @@ class Runtime:
         self.resources.append(resource)
 
     def acquire(self, borrowed: EventLoop | None = None) -> Environment:
-        """Return the environment for this loop of the program, or else for a loop in a thread. Pair it with `release`."""
+        """Return the environment for this loop of the program, or else for a loop in a thread. Call `release` later."""
         self._fork.check()
         with self._lock:
             environment = self._find(borrowed)
@@ -89,37 +92,44 @@ class Runtime:
         """Select and open the environment for jobs that run in the caller. Raises `ResourceError`."""
         self._fork.check()
         loop = running_loop()
-        waiting = waiting_loops.set(waiting_loops.get() if loop is None else (*waiting_loops.get(), loop))
+        blocked_loops = waiting_loops.get()
+        if loop is not None:
+            blocked_loops = (*blocked_loops, loop)
+        waiting_token = waiting_loops.set(blocked_loops)
         environment = self._for_caller(serves, needs_loop)
         temporary = environment is None
-        environment = environment or Environment(ThreadLoop("rota-inline-loop"), self.resources)
-        selected = current.set(environment)
-        copied = mutable.set(find_mutable())
+        if environment is None:
+            environment = Environment(ThreadLoop("rota-inline-loop"), self.resources)
+        current_token = current.set(environment)
+        mutable_token = mutable.set(find_mutable())
         try:
             if self.resources:
                 environment.open(serves)
             yield
         finally:
-            mutable.reset(copied)
-            current.reset(selected)
-            waiting_loops.reset(waiting)
+            mutable.reset(mutable_token)
+            current.reset(current_token)
+            waiting_loops.reset(waiting_token)
             if temporary:
                 environment.close()
 
     def close(self) -> None:
         """Close the resources that inline runs opened, unless a worker still uses them.
 
-        On behalf of a coroutine, it leaves those on another loop of the program, which close when that loop ends. That loop may
-        be blocked until the coroutine returns, as a test's is while it leaves a web framework's test client.
+        A call on behalf of a coroutine skips the resources on other loops of the program, which close when their loop ends.
+        Such a loop may be blocked until the coroutine returns, as when a test exits a web framework's test client.
         """
         self._fork.check()
-        loan = loan_in_context.get()
+        shared = loan_in_context.get()
         with self._lock:
-            others = [] if loan is None else [each for each in self._kept if _is_on_another_loop(each, loan.events)]
-            kept, self._kept = [each for each in self._kept if each not in others], others
-        for environment in reversed(kept):
+            skipped = []
+            if shared is not None:
+                skipped = [each for each in self._kept if _is_on_another_loop(each, shared.events)]
+            closing = [each for each in self._kept if each not in skipped]
+            self._kept = skipped
+        for environment in reversed(closing):
             self.release(environment)
-        if kept and not others:
+        if closing and not skipped:
             atexit.unregister(self.close)
 
     def _reset(self) -> None:
@@ -137,7 +147,7 @@ class Runtime:
         return next((each for each in live if not each.borrowed and self.resources), None)
 
     def _for_caller(self, serves: Serves, needs_loop: bool) -> Environment | None:
-        """Return the first environment that the caller can wait for, or `None` if it is blocking all their loops."""
+        """Return the first environment that the caller can wait for, or `None` if the caller blocks every loop."""
         for environment in self._candidates():
             if not environment.would_deadlock or (not needs_loop and environment.is_open(serves)):
                 return environment
@@ -145,12 +155,19 @@ class Runtime:
 
     def _candidates(self) -> Iterator[Environment]:
         """Yield the environments of the caller's loop, of embedded workers on the program's loops, and of Rota's own loop."""
-        if (loan := loan_in_context.get()) is not None and not loan.ended:
-            yield self._keep(loan.events) if self.resources else Environment(loan.events, self.resources, borrowed=True)
+        shared = loan_in_context.get()
+        if shared is not None and not shared.ended:
+            if self.resources:
+                yield self._keep(shared.events)
+            else:
+                yield Environment(shared.events, self.resources, borrowed=True)
         for environment in list(self._environments):
             if environment.on_end and environment.borrowed and not environment.ended and environment.events.get().is_running():
                 yield environment
-        yield self._keep(None) if self.resources else self._without_resources
+        if self.resources:
+            yield self._keep(None)
+        else:
+            yield self._without_resources
 
     def _keep(self, borrowed: EventLoop | None) -> Environment:
         """Return an environment that stays open until the app is closed, its loop ends or the program exits."""
@@ -170,16 +187,18 @@ class Runtime:
             return environment
 
     def value_of(self, resource: Resource[T]) -> T:
+        """Return a resource's value, and first open a resource that has `queues`. Raises `ResourceError`."""
         environment = current.get()
         if environment is None or resource not in environment.values:
-            was_open = self._holding(resource) is not None
+            was_open = self._environment_with(resource) is not None
             for _ in self.opening(resource, blocking=True):
                 pass
             if resource.queues is not None and not was_open:
                 run_to_end(resource_scope.keep_rate_limits(blocking=True))
-            environment = self._holding(resource)
+            environment = self._environment_with(resource)
+        values = {} if environment is None else environment.values
         try:
-            value: T = ({} if environment is None else environment.values)[resource]
+            value: T = values[resource]
         except KeyError:
             raise ResourceError(
                 f"resource {resource.name} is not open: it is available while a worker, drain or eager mode runs jobs in this "
@@ -193,14 +212,14 @@ class Runtime:
             return
         environment = current.get()
         if environment is None or resource not in environment.resources:
-            if self._holding(resource) is not None:
+            if self._environment_with(resource) is not None:
                 return
             environment = _nearest([each for each in self._environments if not each.ended])
         # `caller_loop` runs only now and then, for apps that had no resource when the job began.
         if environment is not None and environment.events is not caller_loop and environment.can_open(resource):
             yield from environment.opening(resource, blocking=blocking)
 
-    def _holding(self, resource: Resource[Any]) -> Environment | None:
+    def _environment_with(self, resource: Resource[Any]) -> Environment | None:
         """Return an environment in which the resource is open."""
         if (environment := current.get()) is not None and resource in environment.values:
             return environment
@@ -209,5 +228,9 @@ class Runtime:
 
 
 def _nearest(environments: list[Environment]) -> Environment | None:
+    """Return the environment on the running loop, or else the first environment."""
     loop = running_loop()
-    return next((each for each in environments if each.events.loop is loop), next(iter(environments), None))
+    for environment in environments:
+        if environment.events.loop is loop:
+            return environment
+    return environments[0] if environments else None

@@ -41,7 +41,7 @@ class Opened(NamedTuple):
 class ResourceScope:
     """Opens each resource at its first use, in the caller's thread and context, and closes them in reverse order.
 
-    A scope is `blocking` if synchronous code closes it. It shares the resources that are open in `outer`, but no transaction.
+    A scope is `blocking` if synchronous code closes it. A scope shares the open resources of `outer`, but no transaction.
     """
 
     def __init__(self, work: Work, *, blocking: bool, outer: ResourceScope | None = None) -> None:
@@ -54,13 +54,13 @@ class ResourceScope:
         self.kept: frozenset[Openable] = frozenset()
         """The resources that stay open until the last `close`, because hooks around the task have opened them."""
         self.transaction: open_transaction.OpenTransaction | None = None
-        """The latest, which may have ended."""
+        """The scope's latest transaction, which may have ended."""
         self.record: Record | None = None
-        """What the transaction commits with. It is set when the work's function has returned."""
+        """The record that commits with the transaction. Set when the work's function has returned."""
         self._declared: Openable | None = None
         """The function of the transaction that is open or opening."""
         self._open: set[open_transaction.OpenTransaction] = set() if outer is None else outer._open
-        """The transactions of the outermost scope and all scopes in it. So are those of `_committed`."""
+        """The open transactions. Nested scopes share this set, and `_committed`, with the outermost scope."""
         self._committed: list[open_transaction.OpenTransaction] = [] if outer is None else outer._committed
         self._is_interrupted = False
         self._is_closed = False
@@ -104,32 +104,41 @@ class ResourceScope:
 
     def transaction_around(self) -> str | None:
         """Return the name of the transaction function that is open in this scope or an outer one."""
-        return next((each._declared.name for each in self._outwards() if each._declared is not None), None)
+        for scope in self._self_and_outer_scopes():
+            if scope._declared is not None:
+                return scope._declared.name
+        return None
 
     def resources(self) -> dict[Openable, Opened]:
         return {resource: each for resource, each in list(self.opened.items()) if isinstance(each, Opened)}
 
     def enclosing(self) -> dict[Openable, Opened]:
         """Return the resources that are open in the outer scopes, and so outlast this one."""
-        return {} if self.outer is None else self.outer.enclosing() | self.outer.resources()
+        if self.outer is None:
+            return {}
+        return self.outer.enclosing() | self.outer.resources()
 
     def meets(self, what: str) -> None:
-        """Note an event that only a declared transaction handles, such as "an enqueue"."""
-        for scope in self._outwards():
-            for each in scope.resources().values() if scope.opened else ():
+        """Warn if a per-job resource is in a transaction that `what`, such as "an enqueue", cannot join."""
+        for scope in self._self_and_outer_scopes():
+            if not scope.opened:
+                continue
+            for each in scope.resources().values():
                 if each.guess is not None:
                     each.guess.meets(what)
 
     async def close(self, error: BaseException | None, *, last: bool = True) -> BaseException | None:
-        """Close the resources, which see `error` unless it is a wait or a continuation. Return an error that they raise.
+        """Close the resources, and return the error that closing raised, if any.
 
-        As in nested `with` blocks, that error replaces the first for the remaining resources. None can swallow an error.
+        Each resource receives `error`, unless that is a wait or a continuation outside a transaction. As in nested `with`
+        blocks, a new error replaces `error` for the remaining resources. No resource can swallow an error.
         """
         if isinstance(error, GeneratorExit):  # the garbage collector is closing an abandoned coroutine, which cannot await
             return None
         self._is_closed |= last
         commits = error is None or (not self.in_transaction and (is_wait(error) or is_continue(error)))
-        seen, failure = None if commits else error, None
+        seen = None if commits else error
+        failure = None
         record, self.record = self.record, None
         while self.opened and (resource := self._next_to_close(last)):
             opened = self.opened.pop(resource)
@@ -147,7 +156,7 @@ class ResourceScope:
         return failure
 
     def _report_late_use(self) -> None:
-        """The work is recorded as done, so it can no longer fail."""
+        """Log a use of a transaction after its commit. The work is recorded as done, and so can no longer fail."""
         used = next((each for each in self._committed if each.is_used_late()), None)
         self._committed.clear()
         if used is not None:
@@ -197,7 +206,8 @@ class ResourceScope:
             found = Opened(entered.value, entered, self.work.guess(self.work.attempt, resource, entered.value))
         self.opened[resource] = found
         if self._is_closed:
-            await self.close(error := _too_late(resource))
+            error = _too_late(resource)
+            await self.close(error)
             raise error
         return found.value
 
@@ -221,26 +231,32 @@ class ResourceScope:
             raise
         self.transaction = transaction
         self._open.add(transaction)
-        if any(scope._is_interrupted for scope in self._outwards()):
+        if any(scope._is_interrupted for scope in self._self_and_outer_scopes()):
             transaction.interrupt()
         return transaction
 
     async def _leave(self, error: BaseException | None) -> BaseException | None:
         try:
-            veto = self.work.veto() if error is None and self.opened else None
-            return await self.close(veto or error) or veto
+            veto = None
+            if error is None and self.opened:
+                veto = self.work.veto()
+            failure = await self.close(veto or error)
+            return failure or veto
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
                 _selected.reset(self._token)
 
     def _find_outside(self, resource: Openable) -> Opened | open_transaction.OpenTransaction | None:
-        scope, found = self, None
-        while (outer := scope.outer) is not None and found is None:
+        """Return the resource if an outer scope has it open, and mark it as shared in each scope on the way."""
+        scope = self
+        while scope.outer is not None:
             scope.shared.add(resource)
-            scope, found = outer, outer.opened.get(resource)
-        return found
+            scope = scope.outer
+            if (found := scope.opened.get(resource)) is not None:
+                return found
+        return None
 
-    def _outwards(self) -> Iterator[ResourceScope]:
+    def _self_and_outer_scopes(self) -> Iterator[ResourceScope]:
         scope: ResourceScope | None = self
         while scope is not None:
             yield scope
@@ -252,9 +268,11 @@ class ResourceScope:
 
 
 def selected_scope(owner: object) -> ResourceScope | None:
-    """Return the scope of the running step or hook. An eager job does not get that of the step which enqueued it."""
+    """Return the scope of the running step or hook. An eager job does not get the scope of the enqueuing step."""
     scope = _selected.get()
-    return scope if scope is not None and scope.work.attempt is owner else None
+    if scope is not None and scope.work.attempt is owner:
+        return scope
+    return None
 
 
 def current_scope() -> ResourceScope | None:
@@ -269,7 +287,8 @@ def scope_for(resource: Openable) -> ResourceScope:
     """Return the scope in which a resource opens here. Raises `ResourceError` outside a job."""
     if (scope := current_scope()) is not None:
         return scope
-    attempt: Any = None if (job := running_job()) is None else attempt_of(job)
+    job = running_job()
+    attempt: Any = None if job is None else attempt_of(job)
     if not hasattr(attempt, "resources"):
         raise ResourceError(
             f"resource {resource.name} opens for each job, and none is running here: use it in a task or a hook, and pass its "
@@ -282,7 +301,10 @@ def scope_for(resource: Openable) -> ResourceScope:
 
 
 async def keep_rate_limits(*, blocking: bool) -> None:
-    """Call it after waiting for a shared resource to open. The jobs that have waited would otherwise go on together."""
+    """Wait until the running job's rate limits let the job continue.
+
+    Call this after waiting for a shared resource to open. All jobs that have waited would otherwise continue at once.
+    """
     job = running_job()
     if job is not None and (wait := getattr(attempt_of(job), "wait_after_resource", None)) is not None:
         await wait(blocking=blocking)

@@ -15,7 +15,7 @@ from rota.stores.base.dialect import Steps
 if TYPE_CHECKING:
     from rota.stores.transactions.uncommitted import Observer
 
-_OTHER_FLOW = (
+_OPENED_ELSEWHERE = (
     "It was opened in another asyncio task or thread, as under gather or wait_for. If it cannot close elsewhere, ask for "
     "it first in the task function or step itself."
 )
@@ -30,7 +30,7 @@ class Openable(Protocol):
 
 
 class Declared(Openable, Protocol):
-    """A `Transaction`, which documents these."""
+    """A `Transaction`, which documents these attributes."""
 
     is_elsewhere: bool
     announced: set[str]
@@ -58,7 +58,7 @@ class Record(Protocol):
         ...
 
     def is_stored(self) -> bool:
-        """Ask the store whether the record is committed. It blocks."""
+        """Ask the store whether the record is committed. This call blocks."""
         ...
 
 
@@ -83,6 +83,8 @@ def _raise(error: Exception) -> NoReturn:
 
 @dataclass(slots=True)
 class Work:
+    """The callbacks through which a scope consults the task's run, step, call of a batch or hook."""
+
     attempt: Owner
     guess: Callable[[Owner, Openable, object], Guess | None]
     before_transaction: Callable[[], None] = lambda: None
@@ -100,24 +102,31 @@ class Entered(NamedTuple):
     value: Any
     manager: Any
     is_async: bool
-    flow: object
-    """The asyncio task or thread that entered it."""
+    thread_or_task: object
+    """The thread or asyncio task that entered the context manager."""
 
     @staticmethod
     async def enter(manager: Any, *, is_async: bool) -> Entered:
-        return Entered(await manager.__aenter__() if is_async else manager.__enter__(), manager, is_async, current_flow())
+        if is_async:
+            value = await manager.__aenter__()
+        else:
+            value = manager.__enter__()
+        return Entered(value, manager, is_async, current_flow())
 
     async def exit(self, error: BaseException | None, name: str) -> None:
-        """Give it the error, which it cannot swallow. Raises only another."""
+        """Exit the context manager, which cannot swallow `error`. Raises only an error other than `error`."""
         trace = None if error is None else error.__traceback__
         details = (None, None, None) if error is None else (type(error), error, trace)
         try:
-            await self.manager.__aexit__(*details) if self.is_async else self.manager.__exit__(*details)
+            if self.is_async:
+                await self.manager.__aexit__(*details)
+            else:
+                self.manager.__exit__(*details)
         except BaseException as raised:
             if raised is not error:
                 raised.add_note(f"raised while closing {name}")
-                if self.flow is not current_flow():
-                    raised.add_note(_OTHER_FLOW)
+                if self.thread_or_task is not current_flow():
+                    raised.add_note(_OPENED_ELSEWHERE)
                 raise
         if error is not None:
             error.__traceback__ = trace
