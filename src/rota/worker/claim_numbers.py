@@ -15,7 +15,10 @@ _REMEMBERED = 2_000
 
 
 class ClaimNumbers:
-    """A store that loses its last writes counts a job's claims again from an earlier number. Not thread-safe."""
+    """Detects repeated claim numbers. Not thread-safe.
+
+    A store that loses its last writes counts a job's claims again from an earlier number.
+    """
 
     def __init__(self, held: Callable[[], Iterable[str]]) -> None:
         """`held` returns the ids of the jobs that have a run in this worker."""
@@ -27,9 +30,11 @@ class ClaimNumbers:
         """Note these claims, and return those whose number is not above all earlier ones of their job."""
         if len(self._highest) > self._trim_at:
             self._trim()
-        highest, repeated = self._highest, []
+        highest = self._highest
+        repeated = []
         for job in claimed:
-            if job.claim > (earlier := highest.pop(job.id, 0)):
+            earlier = highest.pop(job.id, 0)
+            if job.claim > earlier:
                 highest[job.id] = job.claim
             else:
                 highest[job.id] = earlier

@@ -104,12 +104,12 @@ class Heartbeat:
 
     @property
     def connected(self) -> bool:
-        """Whether its last call to the store succeeded."""
+        """Whether the thread's last call to the store succeeded."""
         return not self._backoff.tries
 
     @property
     def caught_up(self) -> bool:
-        """Whether it has rescued the jobs of every worker whose lease has expired."""
+        """Whether the thread has rescued the jobs of every worker whose lease has expired."""
         return not (self._dead or self._rescuer.waiting) and monotonic() < self._rescue_at
 
     def start(self) -> None:
@@ -289,5 +289,10 @@ class Heartbeat:
             workers = self._store.workers()
             for each in self._limit_changes:
                 each.update_workers(workers)
-        wait = self._interval if rescued.next_in is None else min(rescued.next_in / SECOND, self._interval)
-        self._rescue_at = now if len(rescued.lost) >= _RESCUE_BATCH else now + max(wait, 0.05)
+        if len(rescued.lost) >= _RESCUE_BATCH:
+            self._rescue_at = now
+            return
+        wait = self._interval
+        if rescued.next_in is not None:
+            wait = min(rescued.next_in / SECOND, wait)
+        self._rescue_at = now + max(wait, 0.05)

@@ -54,7 +54,7 @@ class HookThread:
         self._closed = False
         self._abandoned = False
         self.context = Context()
-        """The thread runs in a copy of it."""
+        """The thread runs in a copy of this context."""
 
     @property
     def enabled(self) -> bool:

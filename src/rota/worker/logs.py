@@ -27,7 +27,7 @@ _STOP_TIMEOUT = 3.0
 
 
 class JobLogs:
-    """The thread that saves the logs of running jobs. It also deletes those that earlier releases leave behind."""
+    """The thread that saves the logs of running jobs, and deletes the logs that earlier releases leave behind."""
 
     def __init__(self, store: Store, slots: Slots) -> None:
         self._store = store
@@ -49,7 +49,7 @@ class JobLogs:
             self._thread.join(_STOP_TIMEOUT)
 
     def save_ended(self, outcomes: Sequence[tuple[Attempt, Outcome]]) -> None:
-        """Called by the dispatcher, so that whoever sees an outcome can read the whole log."""
+        """Save the logs of ended attempts before their outcomes, so that whoever sees an outcome can read the whole log."""
         if logged := [ended for ended in outcomes if ended[0].log is not None or ended[0].call_log is not None]:
             with self._saving:
                 if self._saver.save_ended(logged):

@@ -26,7 +26,7 @@ class Outcomes(Protocol):
 
 
 class OutcomeWatch:
-    """Keeps up a report while the trouble lasts. Used by the heartbeat thread."""
+    """Renews a fault report while outcomes cannot be stored. Used by the heartbeat thread."""
 
     def __init__(self, trouble: FaultReport, outcomes: Outcomes) -> None:
         self._trouble = trouble
@@ -35,12 +35,13 @@ class OutcomeWatch:
         self._since: float | None = None
 
     def reset(self) -> None:
-        """The heartbeat has failed too. An outage needs no report, and could not store one."""
+        """Restart the timer after a failed heartbeat. An outage needs no report, and no report could be stored."""
         self._since = None
 
     def step(self) -> None:
-        writes, self._writes = self._writes, self._outcomes.writes
-        if writes != self._writes or not self._outcomes.has_unstored:
+        earlier_writes = self._writes
+        self._writes = self._outcomes.writes
+        if earlier_writes != self._writes or not self._outcomes.has_unstored:
             self._since = None
             self._trouble.withdraw()
         elif self._since is None:
@@ -50,7 +51,7 @@ class OutcomeWatch:
             self._since = monotonic()
 
     def close(self, *, failed: bool) -> None:
-        """Leave a report behind if the worker ends because of this, and otherwise none."""
+        """Leave a report if the worker ends because outcomes cannot be stored. Otherwise withdraw the report."""
         with suppress(RotaError):
             if failed and self._outcomes.has_unstored and self._outcomes.last_error is not None:
                 self._report()

@@ -51,7 +51,7 @@ class Scheduler:
         self._seen_changes = 0
         self._thread = primitives.thread("rota-scheduler", self._serve)
         self.caught_up = False
-        """Whether it has enqueued the runs that were due when it started."""
+        """Whether the scheduler has enqueued the runs that were due at its start."""
 
     def start(self) -> None:
         self._thread.start()
@@ -76,7 +76,8 @@ class Scheduler:
             self._fail(f"periodic jobs cannot be enqueued, so the worker exits: {kind_and_message(error)}")
 
     def _loop(self) -> None:
-        backoff, errors = Backoff(self._stopping), 0
+        backoff = Backoff(self._stopping)
+        errors = 0
         while not self._stopping.is_set():
             self._wakeup.clear()
             self._wakes_at = math.inf  # a schedule that is saved during the step may be missed by it
@@ -102,7 +103,8 @@ class Scheduler:
 
     def _step(self) -> float:
         """Enqueue the runs that are due, and return the seconds to sleep."""
-        now, declared = self._app.now(), self._app._schedule_registry
+        now = self._app.now()
+        declared = self._app._schedule_registry
         longest = _MAX_SLEEP if now is None else self._poll  # a custom clock may be moved at any time
         waits = []
         if declared is not None:

@@ -78,13 +78,17 @@ class Shutdown:
                 self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
 
     def _ask_to_stop(self) -> None:
-        for attempt in [] if self.draining else list(self._slots.in_flight):
+        if self.draining:
+            return
+        for attempt in list(self._slots.in_flight):
             attempt.request_stop(SHUTDOWN)
 
     def next_at(self) -> float:
         """Return when `step` is next due."""
         now = monotonic()
-        return now + 0.1 if self._release_at is None else max(self._release_at, now + 0.05)
+        if self._release_at is None:
+            return now + 0.1
+        return max(self._release_at, now + 0.05)
 
 
 def release_jobs(slots: Slots, attempts: Sequence[Attempt], reason: str) -> None:
@@ -101,8 +105,8 @@ def _released(attempt: Attempt, reason: str) -> Released:
 def ensure_exit(status: int, known: Collection[threading.Thread]) -> None:
     """Force the process to exit with this status in a few seconds if threads other than `known` are still running.
 
-    Call it last, so that the program's own cleanup has time to run. At exit Python waits for threads such as those of
-    `asyncio.to_thread`. One left by a released job could keep the process alive until a supervisor kills it.
+    Call this last, so that the program's own cleanup has time to run. At exit Python waits for threads such as those of
+    `asyncio.to_thread`. A thread left by a released job could keep the process alive until a supervisor kills it.
     """
     remaining = [thread for thread in threading.enumerate() if thread not in known]
     if remaining:

@@ -54,9 +54,9 @@ class Slots:
         """How many jobs of each queue an earlier worker still has."""
         self.wakeup = wakeup
         self.max_sleep = math.inf
-        """The longest that the dispatcher sleeps, in seconds. It need not be woken for a later deadline."""
+        """The longest that the dispatcher sleeps, in seconds. A later deadline needs no wake-up."""
         self.starts = StartRecorder()
-        """Runners submit each attempt to it before they call the task function."""
+        """Runners submit each attempt to this recorder before calling the task function."""
         self.wake_after = 1
         """The number of outcomes at which the dispatcher is woken."""
         self.in_flight: set[Attempt] = set()
@@ -170,7 +170,7 @@ class Slots:
             return [each for each in self.in_flight if each.task.batching and each.batch is None and each.start_error is None]
 
     def absorb(self, attempt: Attempt) -> bool:
-        """End such an attempt without an outcome, because another's call takes its job. Return whether that was possible."""
+        """End an attempt without an outcome, because another batch call takes its job. Return whether that was possible."""
         with self._lock:
             if attempt not in self.in_flight or attempt.stop is not None:
                 return False
@@ -209,7 +209,9 @@ class Slots:
     def take_unstarted(self) -> list[Attempt]:
         """Like `take_waiting`, with the attempts that wait for their start time."""
         with self._lock:
-            attempts, self._waiting, self._deferred = [*self._waiting, *self._deferred], deque(), set()
+            attempts = [*self._waiting, *self._deferred]
+            self._waiting = deque()
+            self._deferred = set()
         return attempts
 
     def take_waiting_in(self, queues: frozenset[str], tasks: tuple[str, ...] = ()) -> list[Attempt]:
@@ -269,7 +271,7 @@ class Slots:
         """The number of jobs that have a slot or are waiting for one. Deferred jobs count by the slots that they will need."""
         load = len(self.in_flight) + self._withheld
         if self._stuck or self._deferred:
-            load += self._promised() - len(self._deferred) - len(self.in_flight & self._stuck)
+            load += self._reserved_slots() - len(self._deferred) - len(self.in_flight & self._stuck)
         return load
 
     @property
@@ -285,12 +287,14 @@ class Slots:
     @property
     def free(self) -> int:
         """The number of free slots, less those that deferred jobs will need."""
-        return max(0, self._free - self._promised())
+        return max(0, self._free - self._reserved_slots())
 
     def longest_wait(self) -> float:
         """Return how many seconds the first job in line has waited for a slot."""
         with self._lock:
-            return monotonic() - self._waiting[0].waiting_since if self._waiting else 0.0
+            if not self._waiting:
+                return 0.0
+            return monotonic() - self._waiting[0].waiting_since
 
     def snapshot(self) -> tuple[set[Attempt], list[Attempt]]:
         """Return the attempts that have a slot, and those that wait for one, in order."""
@@ -326,7 +330,8 @@ class Slots:
         if os.getpid() != self._pid:  # checked every time: Python's fork hooks miss a fork made in C
             exit_forked_child(attempt.job.task, attempt.job.id, isinstance(outcome, Succeeded))
         with self._lock:
-            if not (kept := attempt not in self._stuck and attempt not in self._resumed):
+            kept = attempt not in self._stuck and attempt not in self._resumed
+            if not kept:
                 self._stuck.discard(attempt)
                 self._resumed.discard(attempt)
             if not self._end(attempt, outcome):
@@ -338,9 +343,9 @@ class Slots:
                 self._blocking.discard(attempt)
                 return kept
         if (attempt.permits or attempt.reservation) and isinstance(outcome, (Again, Failed, Snoozed)) and outcome.closing:
-            self.release_waiting(
-                {partition for partition in _partitions(attempt) if partition[0] in outcome.closing.limits}
-            )  # before its slot is passed on
+            # Release the waiting jobs before the slot passes to one of them.
+            closed = {partition for partition in _partitions(attempt) if partition[0] in outcome.closing.limits}
+            self.release_waiting(closed)
         if len(self._outcomes) >= self.wake_after:
             self.wakeup.notify()
         return kept
@@ -363,7 +368,8 @@ class Slots:
         """
         with self._lock:
             freed = sum(self._free_slot(attempt) for attempt in self.in_flight.intersection(attempts))
-        return [next_attempt for _ in range(freed) if (next_attempt := self.next()) is not None]
+        successors = [self.next() for _ in range(freed)]
+        return [attempt for attempt in successors if attempt is not None]
 
     def resume(self, attempts: Sequence[Attempt]) -> None:
         """Give these resumed attempts the next free slots. Until then, more jobs are running than there are slots."""
@@ -408,7 +414,8 @@ class Slots:
         ended = (attempt for attempt, _ in self._outcomes)
         return [*self.in_flight, *items, *ended, *self._stuck, *self._blocking, *self.outliving, *self.still_claimed]
 
-    def _promised(self) -> int:
+    def _reserved_slots(self) -> int:
+        """Return how many slots the deferred jobs will need, rounded up."""
         return -(-len(self._deferred) // self.deferred_per_slot)
 
     def _free_slot(self, attempt: Attempt) -> bool:
@@ -437,4 +444,6 @@ class Slots:
 
 def _partitions(attempt: Attempt) -> Permits:
     """Return the limit partitions in which an attempt holds a permit or has reserved a start."""
-    return attempt.permits if attempt.reservation is None else (*attempt.permits, *attempt.reservation.rates)
+    if attempt.reservation is None:
+        return attempt.permits
+    return (*attempt.permits, *attempt.reservation.rates)

@@ -22,7 +22,7 @@ _ERROR_INTERVAL = 60.0
 
 
 class StackRequests:
-    """Used by the heartbeat thread."""
+    """Polls for stack requests and stores the replies. Used by the heartbeat thread."""
 
     def __init__(self, store: Store, now: Callable[[], Micros | None]) -> None:
         self._table = series_table(store)

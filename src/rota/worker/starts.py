@@ -48,11 +48,14 @@ class StartRecorder:
         """Gives the attempt of a batch task its call."""
 
     def open(self, store: Store) -> None:
-        """Use this store, if it can record starts. Call it before the first claim."""
+        """Use this store, if it can record starts. Call this before the first claim."""
         self._store = extended(store) if implements(store, "record_starts") else None
 
     def record(self, attempt: Attempt, busy_slots: int) -> Outcome | None:
-        """Like `submit`, but wait for the result. With few busy slots there is little to share, so the caller sends it."""
+        """Like `submit`, but wait for the result.
+
+        With few busy slots, few starts could share a round trip, so the calling thread sends the request itself.
+        """
         if self._store is not None and busy_slots <= _FEW_SLOTS and attempt.task.batching is None:
             with suppress(Exception):  # the thread tries again, and reports the error
                 return accept(attempt, *self._store.record_starts(attempt.worker, [start_of(attempt)]))
@@ -96,10 +99,7 @@ class StartRecorder:
         while waiting := self._next_batch():
             try:
                 batch = self._filled(store, waiting)
-                sent = [each for attempt in batch for each in (unrecorded(attempt) if attempt.batch else [attempt])]
-                results = store.record_starts(sent[0].worker, [start_of(attempt) for attempt in sent]) if sent else []
-                replies = dict(zip(sent, results, strict=True))
-                outcomes = [accept_all(attempt, replies) for attempt in batch]
+                outcomes = self._record_all(store, batch)
             except StoreUnavailable as error:
                 if delay == _MIN_DELAY:
                     with suppress(Exception):  # a logging error must not end this thread
@@ -110,11 +110,26 @@ class StartRecorder:
             except Exception:
                 with suppress(Exception):
                     log.exception("the start of %d jobs could not be recorded: they are released", len(waiting))
-                batch, outcomes = waiting, [_UNRECORDED] * len(waiting)
+                batch = waiting
+                outcomes = [_UNRECORDED] * len(waiting)
             delay = _MIN_DELAY
             with self._changed:
                 for attempt, outcome in zip(batch, outcomes, strict=True):
                     self._pending.pop(attempt).set_result(outcome)
+
+    def _record_all(self, store: ExtendedStore, attempts: list[Attempt]) -> list[Outcome | None]:
+        """Record the starts of these attempts and their batch items in one call. Return each attempt's `Pending` result."""
+        sent: list[Attempt] = []
+        for attempt in attempts:
+            if attempt.batch:
+                sent.extend(unrecorded(attempt))
+            else:
+                sent.append(attempt)
+        replies = {}
+        if sent:
+            results = store.record_starts(sent[0].worker, [start_of(attempt) for attempt in sent])
+            replies = dict(zip(sent, results, strict=True))
+        return [accept_all(attempt, replies) for attempt in attempts]
 
     def _filled(self, store: ExtendedStore, waiting: list[Attempt]) -> list[Attempt]:
         """Fill at most one call, which may absorb the other attempts. Return the attempts that need no more filling."""

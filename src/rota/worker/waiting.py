@@ -24,7 +24,7 @@ def waits_for_job(attempt: Attempt) -> bool:
 
 
 class WaitingSlots:
-    """Used only by the heartbeat thread."""
+    """Tracks the jobs that are in `Job.wait`. Used only by the heartbeat thread."""
 
     def __init__(self, slots: Slots) -> None:
         self._slots = slots
@@ -36,7 +36,8 @@ class WaitingSlots:
         now = monotonic()
         attempts = [attempt for attempt in list(self._slots.in_flight) if waits_for_job(attempt)]
         if (waiting := {attempt.job.id for attempt in attempts}) != self._waiting:
-            self._waiting, self._since = waiting, now
+            self._waiting = waiting
+            self._since = now
         if now - self._since < WARN_AFTER or now - self._warned_at < _REPEAT_AFTER:
             return
         if len(attempts) >= self._slots.capacity:

@@ -199,8 +199,9 @@ class Worker(Generic[AppT]):
         self._signals = 0
         self._signals_handled = 0
         self._main_wakeup = primitives.wakeup()  # wakes the main thread in `run`
-        serves = self._registration.row.has_queue
-        self.burst = Burst(serves, app.now, lambda: self.request_stop(self.shutdown_timeout)) if burst else None
+        self.burst: Burst | None = None
+        if burst:
+            self.burst = Burst(self._registration.row.has_queue, app.now, lambda: self.request_stop(self.shutdown_timeout))
         self.liveness: Liveness = NullLiveness()
         """Receives liveness signals from the worker's threads. Set it before starting the worker."""
 
@@ -258,7 +259,8 @@ class Worker(Generic[AppT]):
         if self.burst is None:  # a burst does not live to see a deploy
             load_lazy_modules()
         if self._environment is None:
-            self._environment, self._owns_environment = self.app._runtime.acquire(), True
+            self._environment = self.app._runtime.acquire()
+            self._owns_environment = True
             self._environment.inherit(inherited(self.app._propagator or ()))
         self._threads.context = self._environment.context
         if self._owns_environment:  # an embedded worker has its own guard, which outlives restarts
@@ -307,7 +309,7 @@ class Worker(Generic[AppT]):
             self._watchdog.begin(handback_in)
 
     def _obey(self, request: str) -> None:
-        """Carry out an operator's request, unless that is done or it is unknown. Every heartbeat repeats the last one."""
+        """Carry out an operator's request, unless the request is unknown or done. Every heartbeat repeats the last request."""
         change = WorkerRequest.RESUME if self._registration.quiet else WorkerRequest.QUIET
         if self._dismissed or request not in (change, WorkerRequest.STOP):
             return
@@ -352,8 +354,9 @@ class Worker(Generic[AppT]):
         """The fatal error that stopped the worker, in one line. `None` while it runs and after a normal stop."""
         if self._error is not None:
             return kind_and_message(self._error)
-        failed = None if self._dispatcher is None else self._dispatcher.failed
-        return failed or (self._exit_reason if self._ended.is_set() else None)
+        if self._dispatcher is not None and self._dispatcher.failed:
+            return self._dispatcher.failed
+        return self._exit_reason if self._ended.is_set() else None
 
     def health(self) -> Health:
         """Return whether the worker is live and ready, without calling the store. A store outage affects only readiness."""
@@ -369,10 +372,12 @@ class Worker(Generic[AppT]):
             return Health(False, "the dispatcher or heartbeat thread is hung")
         if not (dispatcher.connected and heartbeat.connected) or self._registration.lease_expired:
             return Health(True, "the store is unavailable")
-        return Health(True, "quiet") if self._registration.quiet else Health()
+        if self._registration.quiet:
+            return Health(True, "quiet")
+        return Health()
 
     def report_crash(self, trouble: str) -> None:
-        """Record in this worker's row why its predecessor crashed. Call it before starting the worker."""
+        """Record in this worker's row why its predecessor crashed. Call this before starting the worker."""
         self._registration.activate(structs.replace(self._registration.row, trouble=trouble))
 
     def crash_row(self, trouble: str, lease: float) -> WorkerRow:
@@ -388,7 +393,8 @@ class Worker(Generic[AppT]):
     def _exit(self, reason: str) -> None:
         """Shut down gracefully, with the exit status of an error."""
         with self._exit_lock:
-            first, self._exit_reason = self._exit_reason is None, self._exit_reason or reason
+            first = self._exit_reason is None
+            self._exit_reason = self._exit_reason or reason
         if first:
             with suppress(Exception):  # a logging failure must not prevent the stop
                 log.critical("%s", reason)
@@ -417,7 +423,10 @@ class Worker(Generic[AppT]):
         return None
 
     def _end(self) -> None:
-        """Close the worker. If the watchdog does so first, the blocked dispatcher repeats it for what it has opened since."""
+        """Close the worker.
+
+        If the watchdog calls this first, the blocked dispatcher calls this again, to close whatever was opened since.
+        """
         with self._ending, ExitStack() as cleanup:
             cleanup.callback(self._on_end)
             cleanup.callback(self._main_wakeup.notify)
@@ -442,7 +451,9 @@ class Worker(Generic[AppT]):
         queues = QueueSet(store, self.app.now, monotonic, self.queues, declared_queues(self.app), self._choice.excluded, limits)
         promoter = Promoter(store, self.app.now, monotonic, self._poll)
         by_key = any(task.fair is not None for task in self.app.tasks.values()) and implements(store, "backlogs")
-        rotation = Rotation(by_key, self._choice.weights) if by_key or self._choice.weights else None
+        rotation = None
+        if by_key or self._choice.weights:
+            rotation = Rotation(by_key, self._choice.weights)
         poller = Poller(store, self._registration, monotonic, queues, promoter, self._poll, limits, rotation)
         sleep = self._poll if self.burst is None else min(self._poll, CHECK_INTERVAL)
         dispatcher = Dispatcher(
@@ -574,7 +585,7 @@ class Worker(Generic[AppT]):
 
 def _needs_loop(task: Task[..., Any, Any]) -> bool:
     """Return whether the task, or a hook that runs with it, is a coroutine in the worker's process."""
-    hooks = (
-        [] if task.isolated else [inspect.unwrap(hook.context or hook.function) for hook in task.hooks.before_hooks(task.name)]
-    )
+    if task.isolated:
+        return task.on_loop
+    hooks = [inspect.unwrap(hook.context or hook.function) for hook in task.hooks.before_hooks(task.name)]
     return task.on_loop or any(inspect.iscoroutinefunction(each) or inspect.isasyncgenfunction(each) for each in hooks)

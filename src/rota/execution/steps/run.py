@@ -41,9 +41,9 @@ T = TypeVar("T")
 _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
-"""The same while the store cannot be read either."""
+"""How long saving a step is retried while the store cannot be read either."""
 _REJECTED_SECONDS = 5.0
-"""The same while the store can be read but rejects the write for an unknown reason."""
+"""How long saving a step is retried while the store can be read but rejects the write for an unknown reason."""
 _BUSY_SECONDS = 60.0
 """How long a run waits for a branch that is busy outside steps."""
 

@@ -15,7 +15,7 @@ Send = Callable[[WorkerChannel, str, list[EndedAttempt], ClaimRequest | None], N
 
 
 class Claims(Protocol):
-    """A way to claim jobs. Used only by the dispatcher thread, which may change to another while requests are pending."""
+    """A way to claim jobs. Used only by the dispatcher thread, which may switch to another way while requests are pending."""
 
     def exchange(self, channel: WorkerChannel, worker: str) -> None:
         """Send the buffered outcomes of this worker id, and claim if that is due."""
@@ -34,7 +34,8 @@ class PlainClaims:
 
     def exchange(self, channel: WorkerChannel, worker: str) -> None:
         outcomes = self._completer.buffered(worker)
-        if (request := self._fetcher.claim_request(worker, finishing=bool(outcomes))) is not None or outcomes:
+        request = self._fetcher.claim_request(worker, finishing=bool(outcomes))
+        if request is not None or outcomes:
             self._send(channel, worker, outcomes, request)
 
     def handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:

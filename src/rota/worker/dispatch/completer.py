@@ -74,7 +74,8 @@ class Completer:
 
     def add_all(self, outcomes: Iterable[EndedAttempt]) -> list[EndedAttempt]:
         """Buffer these outcomes, but return those of attempts that have called `finish_within`."""
-        finishing, pending = [], self.pending
+        finishing = []
+        pending = self.pending
         for ended in outcomes:
             if ended[0].completion is not None:
                 finishing.append(ended)
@@ -128,7 +129,7 @@ class Completer:
         self.pending.pop(worker, None)
 
     def note_error(self) -> None:
-        """Record that a request failed. It may have written the outcome of any attempt that has ended by now."""
+        """Record that a request failed. That request may have written the outcome of any attempt that has ended by now."""
         self._error_at = monotonic_ns()
 
     def resend(self, unacknowledged: Sequence[tuple[str, list[EndedAttempt]]]) -> None:
@@ -187,7 +188,10 @@ class Completer:
         return completion, self._store.finish(worker, [completion], None, self._app.now()).counted
 
     def _write_again(self, worker: str, attempt: Attempt, outcome: Outcome) -> tuple[Completion, frozenset[str]]:
-        """The outcome is to blame, and is replaced, only if the store rejects it just after it has taken another write."""
+        """Retry a rejected outcome, and write a substitute if the store rejects the outcome again.
+
+        A heartbeat goes first: the outcome is to blame only if the store has just accepted another write.
+        """
         self._store.beat(worker, [], self._app.now())
         try:
             return self._write(worker, attempt, outcome)
@@ -225,9 +229,8 @@ class Completer:
                 )
                 free_error(attempt)
                 continue
-            if not quiet or not isinstance(
-                completion.outcome, Succeeded
-            ):  # building an event costs more than the rest of a small job
+            # Building an event costs more than the rest of a small job.
+            if not quiet or not isinstance(completion.outcome, Succeeded):
                 log_outcome(attempt, events.ended(attempt.job, completion), completion.outcome)
             if not (hooked and self._hooks.ended(attempt, completion)) and attempt.error is not None:
                 free_error(attempt)
@@ -239,12 +242,14 @@ class Completer:
         # Retention may have deleted a job with its outcome. Nobody else can have ended it while its worker is registered.
         gone = [attempt for attempt, _ in uncounted if attempt.job.id not in rows and attempt.stop != LOST]
         registered = {worker.id for worker in self._store.workers()} if gone else set()
-        return frozenset(attempt.job.id for attempt in gone if attempt.worker in registered) | {
-            attempt.job.id for attempt, outcome in uncounted if self._written(attempt, outcome, rows.get(attempt.job.id))
-        }
+        written = {attempt.job.id for attempt in gone if attempt.worker in registered}
+        for attempt, outcome in uncounted:
+            if self._written(attempt, outcome, rows.get(attempt.job.id)):
+                written.add(attempt.job.id)
+        return frozenset(written)
 
     def _written(self, attempt: Attempt, outcome: Outcome, row: JobRow | None) -> bool:
-        """Return whether the store has this outcome. It has a different one if the lease was lost with the connection."""
+        """Return whether the store has this outcome. A lease that was lost with the connection leaves another outcome."""
         id, claim = attempt.job.id, attempt.job.claim
         state = visible_state(attempt.worker, claim, row)
         if row is None or state is State.RUNNING:

@@ -1,6 +1,6 @@
 """The dispatcher, which writes outcomes and claims the next jobs in one round trip.
 
-It sleeps on the worker channel and on a wake-up that is notified when a job ends or the worker is stopped.
+The dispatcher sleeps on the worker channel and on a wake-up that is notified when a job ends or the worker is stopped.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Dispatcher:
     """The loop that connects the slots to the store.
 
     Any thread may call `notify`, `skip_blocked`, `stop` and `fail`, and read `failed` and the properties.
-    The rest is for its own thread.
+    The rest is for the dispatcher thread.
     """
 
     def __init__(
@@ -96,8 +96,11 @@ class Dispatcher:
         self._shutdown = Shutdown(slots)
         self._requests: deque[PendingRequest] = deque()
         sources = (app, slots, registration, poller, self._shutdown, self.hooks, self._requests)
-        is_bounded = slots.queue_slots or slots.prefetch is not None
-        self._fetcher = BoundedFetcher(*sources, lambda: self._transactional.attempts) if is_bounded else Fetcher(*sources)
+        self._fetcher: Fetcher
+        if slots.queue_slots or slots.prefetch is not None:
+            self._fetcher = BoundedFetcher(*sources, lambda: self._transactional.attempts)
+        else:
+            self._fetcher = Fetcher(*sources)
         limits = app._limit_registry
         self._prefetch_check = None if limits is None else PrefetchCheck(slots, store, limits, app.now)
         self._plain_claims = PlainClaims(self._fetcher, self._completer, self._send)
@@ -163,7 +166,8 @@ class Dispatcher:
     def fail(self, reason: str) -> None:
         """Release all jobs and stop because of a fatal error. Only the first reason is logged."""
         with self._fail_lock:
-            first, self.failed = self.failed is None, self.failed or reason
+            first = self.failed is None
+            self.failed = self.failed or reason
         if first:
             with suppress(BaseException):  # logging itself may be what failed
                 log.critical("%s", reason)
@@ -320,6 +324,7 @@ class Dispatcher:
             channel.close()
 
     def _may_post(self, channel: WorkerChannel) -> bool:
+        """Return whether to send a request now. While a request is pending, another needs a full batch of outcomes."""
         if not self._requests:
             return not self._collects_logs()
         return (
@@ -377,9 +382,12 @@ class Dispatcher:
         return self._limit_claims if self._poller.admits else self._plain_claims
 
     def _send(self, channel: WorkerChannel, worker: str, outcomes: list[EndedAttempt], request: ClaimRequest | None) -> None:
+        """Post outcomes and a claim. Without a claim, an idle worker may post the claim for its next notification."""
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
         sent_at = monotonic()
-        post_idle = getattr(channel, "post_idle", None) if request is None else None
+        post_idle = None
+        if request is None:
+            post_idle = getattr(channel, "post_idle", None)
         if post_idle is not None and (idle := self._request_on_notify()) is not None and idle.worker == worker:
             post_idle(completions, idle)
         else:
@@ -438,6 +446,7 @@ class Dispatcher:
         self._backoff.reset()
 
     def _accept(self) -> None:
+        """Note a reply that did not come over the channel. Raises if the lease has expired."""
         self._check_lease()
         self._note_reply()
 

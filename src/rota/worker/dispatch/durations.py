@@ -18,7 +18,10 @@ _task_name = attrgetter("job.task")
 
 
 class TaskDurations:
-    """Used only by the dispatcher thread. A task that has not run in this worker counts as taking no time."""
+    """The mean duration of each task. Used only by the dispatcher thread.
+
+    A task that has not run in this worker counts as taking no time.
+    """
 
     def __init__(self) -> None:
         self._means: dict[str, MeanDuration] = {}
@@ -28,7 +31,7 @@ class TaskDurations:
         self._latest_claim = Counter(map(_task_name, attempts))
 
     def observe_outcomes(self, outcomes: Sequence[EndedAttempt], completions: Sequence[Completion]) -> int:
-        """Record the durations of the jobs that ran, and return how many jobs were released from the line for a slot."""
+        """Record the durations of the jobs that ran, and return how many jobs were released while waiting for a slot."""
         durations: dict[str, list[int]] = {}
         released = 0
         for (attempt, _), completion in zip(outcomes, completions, strict=True):
@@ -48,7 +51,7 @@ class TaskDurations:
         return sum(self._seconds(task) * jobs for task, jobs in claim.items()) / max(1, claim.total())
 
     def count_late(self, slots: Slots) -> int:
-        """Return how many jobs at the end of the line are expected to wait too long for a slot."""
+        """Return how many of the last prefetched jobs are expected to wait too long for a slot."""
         if not slots.waiting:
             return 0
         slowest = max((mean.seconds for mean in self._means.values()), default=0.0)

@@ -28,6 +28,8 @@ from rota.worker.slots import Slots
 
 _MIN_PIPELINED_BATCH = 100
 """Outcomes needed to send a request while another is pending. A smaller batch costs more than it gains."""
+_NEVER = 1 << 30
+"""A wake threshold that the number of outcomes never reaches."""
 _TOO_LATE = Released("it would have waited too long for a slot", keeps_position=True)
 _FOREIGN = Released("it was left to a worker that knows its task", keeps_position=True)
 _NEWER = Released("it was left to a worker with a higher version of its task", keeps_position=True)
@@ -48,7 +50,10 @@ class PendingRequest(Struct, frozen=True):
 
 
 class Fetcher:
-    """Used only by the dispatcher thread. `requests` is the dispatcher's live collection of pending requests."""
+    """Sizes claims and starts the claimed jobs. Used only by the dispatcher thread.
+
+    `requests` is the dispatcher's live collection of pending requests.
+    """
 
     def __init__(
         self,
@@ -73,7 +78,7 @@ class Fetcher:
         self.claims_plain = False
         """Whether the channel implements `ClaimRequest.plain_only`."""
         self.delivers = False
-        """Whether it implements `PlainOnly.deliverable`."""
+        """Whether the channel implements `PlainOnly.deliverable`."""
         self.expects_plain = True
         """Whether the last claim that found jobs needed no `Store.admit`, so that the next one tries without it."""
         self.awaits_limit = False
@@ -93,7 +98,9 @@ class Fetcher:
         if self._shutdown.begun or not (self._released or self._poller.wants_claim(finishing)):
             return None
         request = self._poller.claim_request(self.claim_size(), finishing)
-        return request if request is None or request.worker == worker else None  # it may just have rejoined with a new id
+        if request is not None and request.worker != worker:  # the worker has just rejoined with a new id
+            return None
+        return request
 
     def handover_request(self, worker: str, terms: Handover, ended: int) -> ClaimRequest | None:
         """Return the claim that takes over the permits of `ended` jobs, if the worker can start more."""
@@ -112,7 +119,7 @@ class Fetcher:
         return max(0, self._slots.free - self._requested())
 
     def spare_slots(self, ended: int) -> int:
-        """Like `free_slots`, but none while quiet or in shutdown. It includes the slots that `ended` jobs are giving up."""
+        """Like `free_slots`, but none while quiet or in shutdown. Includes the slots that `ended` jobs are giving up."""
         slots = self._slots
         if self._shutdown.begun or self._registration.quiet:
             return 0
@@ -124,21 +131,28 @@ class Fetcher:
             return None
         if not self._poller.admits:
             return self._poller.request_on_notify(self.claim_size())
-        return self.idle_request() if self.expects_plain and not self.awaits_limit else None
+        if self.expects_plain and not self.awaits_limit:
+            return self.idle_request()
+        return None
 
     def idle_request(self) -> ClaimRequest | None:
         """Return a claim of plain jobs, if this worker is idle and can make one."""
         request = self._poller.request_on_notify(self.claim_size())
-        return None if request is None or self._shutdown.begun else self.plain_only(request, when_idle=True)
+        if request is None or self._shutdown.begun:
+            return None
+        return self.plain_only(request, when_idle=True)
 
     def deliverable(self) -> Mapping[str, tuple[str, int]]:
         """Return the tasks with a limit whose jobs the store may deliver. Such a job must not wait for a slot."""
         limits = self._app._limit_registry
-        return limits.deliverable if self.delivers and limits is not None and self._slots.free else {}
+        if self.delivers and limits is not None and self._slots.free:
+            return limits.deliverable
+        return {}
 
     def plain_only(self, request: ClaimRequest, *, when_idle: bool = False) -> ClaimRequest | None:
         """Return the request as a claim of plain jobs, or `None` if only `Store.admit` can serve it."""
-        rotation, limits = request.rotation, self._app._limit_registry
+        rotation = request.rotation
+        limits = self._app._limit_registry
         if not self.claims_plain or request.skip_tasks or (rotation is not None and rotation.weights):
             return None
         names, tasks = ((), ()) if limits is None else (limits.handover.names, limits.task_names)
@@ -164,24 +178,27 @@ class Fetcher:
         if self._hooks.enabled and self._hooks.backlogged:
             return 0  # more outcomes would add to the hook backlog
         cap = None if limits is None else self.limit_prefetch.max_in_flight()
-        size = self._prefetch.claim_size(
-            self._slots.load + requested, self.max_requests, None if cap is None else cap - self.unrecorded()
-        )
-        return min(size, 1) if self.quarantine.claims_singly else size
+        if cap is not None:
+            cap -= self.unrecorded()
+        size = self._prefetch.claim_size(self._slots.load + requested, self.max_requests, cap)
+        if self.quarantine.claims_singly:
+            return min(size, 1)
+        return size
 
     def max_starts(self, request: ClaimRequest) -> int:
         """Return for how many jobs under a rate limit this claim may reserve start times."""
         return max(1, request.slots * self._slots.deferred_per_slot)
 
     def unrecorded(self) -> int:
-        """Return the number of ended jobs that the store has not recorded. It still counts their permits as taken."""
+        """Return the number of ended jobs that the store has not recorded. Their permits still count as taken."""
         return self._slots.ended + sum(len(each.outcomes) for each in self._requests)
 
     def update_wake_threshold(self) -> None:
-        """Set how many outcomes wake the dispatcher. Those that arrive while nothing can be sent join the next batch."""
+        """Set how many outcomes wake the dispatcher. Outcomes that arrive while nothing can be sent join the next batch."""
         at = self._prefetch.notify_after(self._slots.waiting)
         if self._requests:
-            at = max(at, _MIN_PIPELINED_BATCH) if len(self._requests) < self.max_requests else 1 << 30
+            can_send = len(self._requests) < self.max_requests
+            at = max(at, _MIN_PIPELINED_BATCH) if can_send else _NEVER
         self._slots.wake_after = at
 
     def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
@@ -211,23 +228,33 @@ class Fetcher:
             if late := self._durations.count_late(self._slots):
                 self._release(self._slots.take_waiting(late))
         if has_unknown:
-            unknown = [job for job in claimed if job.task not in tasks]
-            foreign = self._poller.foreign
-            foreign.learn(unknown)
-            remedy = host_of(self._app).unknown_task_remedy
-            for job in unknown:
-                outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, tasks, remedy)
-                rejected.append((Attempt.unknown(job, worker), outcome))
-        return rejected + self._leave_newer(newer) if newer else rejected
+            rejected += self._leave_unknown([job for job in claimed if job.task not in tasks], worker)
+        if newer:
+            rejected += self._leave_newer(newer)
+        return rejected
+
+    def _leave_unknown(self, jobs: list[Claimed], worker: str) -> list[EndedAttempt]:
+        """Return the outcomes of jobs whose task this worker does not have."""
+        foreign = self._poller.foreign
+        foreign.learn(jobs)
+        remedy = host_of(self._app).unknown_task_remedy
+        outcomes: list[EndedAttempt] = []
+        for job in jobs:
+            outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, self._app.tasks, remedy)
+            outcomes.append((Attempt.unknown(job, worker), outcome))
+        return outcomes
 
     def _leave_newer(self, attempts: list[Attempt]) -> list[EndedAttempt]:
         """Return the outcomes of jobs that need a higher version of their task."""
         foreign = self._poller.foreign
         foreign.learn([each.job for each in attempts])
-        return [
-            (each, _NEWER if foreign.covers(each.job.queue, each.job.task) else newer_job_outcome(each.job, each.task.version))
-            for each in attempts
-        ]
+        outcomes: list[EndedAttempt] = []
+        for attempt in attempts:
+            if foreign.covers(attempt.job.queue, attempt.job.task):
+                outcomes.append((attempt, _NEWER))
+            else:
+                outcomes.append((attempt, newer_job_outcome(attempt.job, attempt.task.version)))
+        return outcomes
 
     def release_overdue(self) -> None:
         """Release all waiting jobs if the first has waited too long for a slot."""
@@ -264,9 +291,11 @@ class Fetcher:
     def observe_completions(self, sent: PendingRequest) -> None:
         """Update the estimates of throughput and durations with a request's outcomes."""
         now = monotonic()
-        if sent.outcomes and (ended := len(sent.outcomes) - self._durations.observe_outcomes(sent.outcomes, sent.completions)):
-            prefetch = self._prefetch.after(ended, now - self._last_reply_at)
-            self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())
+        if sent.outcomes:
+            released = self._durations.observe_outcomes(sent.outcomes, sent.completions)
+            if ended := len(sent.outcomes) - released:
+                prefetch = self._prefetch.after(ended, now - self._last_reply_at)
+                self._prefetch = replace(prefetch, job_seconds=self._durations.mean_of_latest_claim())
         self._last_reply_at = now
 
     def observe_round_trip(self, sent_at: float) -> None:
@@ -290,7 +319,7 @@ class Fetcher:
     def _claims_suspended(self) -> bool:
         """Return whether claims must wait: for a resume, for a job that runs alone, or for pending requests after a release.
 
-        They then restart at the head of the queue.
+        After a release, claims restart at the head of the queue.
         """
         if self._released and not self._requests:
             self._released = False
@@ -298,7 +327,10 @@ class Fetcher:
         return self._released or self.quarantine.alone is not None or self._registration.quiet
 
     def _requested(self) -> int:
-        return sum(each.claim.limit for each in self._requests if each.claim is not None) if self._requests else 0
+        """Return how many jobs the pending claims have asked for."""
+        if not self._requests:
+            return 0
+        return sum(each.claim.limit for each in self._requests if each.claim is not None)
 
     def _start(self, ready: list[Attempt]) -> None:
         """Start these attempts. A single one runs in this thread: waking another adds a tenth to an idle worker's latency.

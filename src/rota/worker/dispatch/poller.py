@@ -25,10 +25,10 @@ _QUIET_FACTOR = 4
 
 
 class Poller:
-    """Used only by the dispatcher thread, except for `notify` and `skip_blocked`.
+    """Decides when to claim. Used only by the dispatcher thread, except for `notify` and `skip_blocked`.
 
-    A worker that runs out of jobs marks itself asleep in the store and is notified from then on. While it is awake, inserts
-    send it no notification and it claims with every batch of outcomes.
+    A worker that runs out of jobs marks itself asleep in the store and is notified from then on. A worker that is awake gets no
+    notifications, and claims with every batch of outcomes.
     """
 
     def __init__(
@@ -57,7 +57,7 @@ class Poller:
         """Whether the worker skipped foreign or blocked tasks when it was last marked asleep."""
         self._full_claims = 0
         self._empty_claims = Frequency()
-        """A stream of them comes from jobs that are delayed or go to other workers, not from new queues or pauses."""
+        """Frequent empty claims come from jobs that are delayed or go to other workers, not from new queues or pauses."""
         self._cursor: Mapping[str, Claimed] = {}
         self._rescan_at = 0.0
         self._poll_times: list[float] = []
@@ -80,7 +80,8 @@ class Poller:
         """Set `blocked_tasks`, and return whether that changed them. Any thread may call this."""
         if tasks == self.blocked_tasks:
             return False
-        self.blocked_tasks, self._rescan_at = tasks, 0.0
+        self.blocked_tasks = tasks
+        self._rescan_at = 0.0
         return True
 
     @property
@@ -147,7 +148,9 @@ class Poller:
     def skipped(self, foreign: Mapping[str, tuple[str, ...]], blocked: tuple[str, ...] = ()) -> Mapping[str, tuple[str, ...]]:
         """Return the tasks that claims skip, by queue: the `foreign` ones, the paused ones and the `blocked` ones."""
         tasks = self.queues.paused_tasks + blocked
-        return {queue: (*foreign.get(queue, ()), *tasks) for queue in self.queues.names} if tasks else foreign
+        if not tasks:
+            return foreign
+        return {queue: (*foreign.get(queue, ()), *tasks) for queue in self.queues.names}
 
     def claim_again(self) -> None:
         """Make a claim due, unless a pending one comes back short."""
@@ -231,10 +234,12 @@ class Poller:
         times = [self.promoter.due_at, self.queues.pauses_due_at, *self._poll_times[:1]]
         if self._notified and self._quiet_until:
             times.append(self._quiet_until)
-        return min(times if self._limit_opens_at is None else [*times, self._limit_opens_at])
+        if self._limit_opens_at is not None:
+            times.append(self._limit_opens_at)
+        return min(times)
 
     def _request(self, size: int, behind: Mapping[str, Claimed]) -> ClaimRequest:
-        """The store checks for pauses too: this worker may not have learned of one yet."""
+        """Return a claim for which the store checks pauses too: this worker may not have learned of a pause yet."""
         worker, queues = self._registration.id, self.queues.names
         return ClaimRequest(
             worker, queues, size, behind=behind, max_bytes=MAX_CLAIM_BYTES, skip_paused=True, rotation=self.turns.rotation
@@ -274,20 +279,20 @@ class Poller:
             self._poll_by(queues.discovery_due_at)  # the notification may also be for a new queue
         if not claimed and not at_once:
             self._poll_by(now + REFRESH_INTERVAL)  # a pause may have stopped the claim, and end before it is read
-        fell_asleep = not self.asleep
-        if fell_asleep:
+        if not self.asleep:
             self._set_asleep(True)
             self.should_claim = True  # once more, for jobs inserted before the store knew
-        if fell_asleep or not self._poll_times:
-            self._poll_times = [now + wait for wait in _RECHECK_DELAYS if fell_asleep and wait < self._poll] + [
-                now + self._poll
-            ]
+            rechecks = [now + wait for wait in _RECHECK_DELAYS if wait < self._poll]
+            self._poll_times = [*rechecks, now + self._poll]
+        elif not self._poll_times:
+            self._poll_times = [now + self._poll]
 
     def _poll_by(self, at: float) -> None:
         if not self._poll_times or self._poll_times[0] > at:
             self._poll_times.insert(0, at)
 
     def _after_full(self) -> None:
+        """Make another claim due after a full claim. The second full claim in a row marks the worker awake."""
         self._full_claims += 1
         self.should_claim = True
         self._poll_times = []

@@ -21,7 +21,7 @@ _TIMER_GAP = 0.05
 
 
 class Promoter:
-    """Used only by the dispatcher thread."""
+    """Calls `Store.promote` when jobs are due. Used only by the dispatcher thread."""
 
     def __init__(self, store: Store, now: Callable[[], Micros | None], clock: Callable[[], float], poll: float) -> None:
         self._store = store
@@ -47,7 +47,9 @@ class Promoter:
 
     def release_followers(self) -> None:
         """Make the next `promote` call the store, because jobs are waiting for one that has finished."""
-        self.due_at, self.releasing, self._was_asked = 0.0, True, True
+        self.due_at = 0.0
+        self.releasing = True
+        self._was_asked = True
 
     def observe(self, last_claimed: Claimed) -> None:
         self.in_chain = not self._was_asked and last_claimed.args.startswith(PENDING_PREFIX)
@@ -75,6 +77,11 @@ class Promoter:
         self._earliest = now + _TIMER_GAP if in_stream and not promoted.more else now
         self._timer_at = now + wait if promoted.next_in else float("inf")
         wait = max(wait, self._earliest - now)
-        # A new job may be due sooner and notifies only idle workers, so a busy worker checks every second.
-        self.due_at = now + (0.0 if promoted.count == _BATCH else min(wait, self._poll if asleep else REFRESH_INTERVAL))
+        if promoted.count == _BATCH:
+            self.due_at = now
+        elif asleep:
+            self.due_at = now + min(wait, self._poll)
+        else:
+            # A new job may be due sooner and notifies only idle workers, so a busy worker checks every second.
+            self.due_at = now + min(wait, REFRESH_INTERVAL)
         return promoted.count > 0 and (share_via is None or promoted.settled > 0)

@@ -38,9 +38,9 @@ Start = Callable[[list[Attempt]], None]
 class Quarantine:
     """Runs few suspects at once, and more as they survive. Used only by the dispatcher thread.
 
-    It empties the worker for one that must run alone. A long job must not idle the other slots, so that wait is bounded. After
-    a wait in vain the worker carries on, and releases such suspects until the jobs that it waited for have ended. Its next wait
-    allows for jobs twice as long.
+    A suspect is a job that was repeatedly lost with its worker. For a suspect that must run alone, the worker first waits for
+    its other jobs to end. A long job must not idle the other slots, so that wait has a timeout. After the timeout the worker
+    claims again, and releases such suspects until the awaited jobs have ended. The next wait allows for jobs twice as long.
     """
 
     def __init__(self, slots: Slots, poller: Poller, shutdown: Shutdown) -> None:
@@ -50,7 +50,7 @@ class Quarantine:
         self.alone: Attempt | None = None
         """The attempt that has the worker to itself, from its claim until its outcome is stored. Nothing else is claimed."""
         self._start: Start | None = None
-        """Starts that attempt. `None` once it has been called."""
+        """Starts the attempt in `alone`. `None` once that attempt has started."""
         self._give_up_at = 0.0
         self._blockers: list[Attempt] = []
         """The attempts that outlasted the last wait."""
@@ -64,7 +64,7 @@ class Quarantine:
         self.due_at = 0.0
         """When the suspects that were released are all due again, from `monotonic`."""
         self._longest_delay = 0.0
-        """Of the releases since the last `awaits_suspects`."""
+        """The longest delay among the releases since the last `awaits_suspects`."""
 
     def screen(self, attempts: list[Attempt], start: Start) -> tuple[list[Attempt], list[EndedAttempt]]:
         """Return the claimed attempts that may start, and those to release. One may be kept, and passed to `start` later."""
@@ -91,7 +91,8 @@ class Quarantine:
             elif len(self._suspects) >= max_suspects(most := max(worst, losses), self._slots.capacity, self._survivors(most)):
                 released.append((attempt, self._postpone(_APART, list(self._suspects))))
             else:
-                worst, self._suspects[attempt] = most, losses
+                worst = most
+                self._suspects[attempt] = losses
                 admitted.append(attempt)
         return admitted, released
 
@@ -117,7 +118,9 @@ class Quarantine:
             release_jobs(slots, [alone], _ALONE)
             self._resume()
         elif not others and stored:
-            start, self._start, self._blockers = self._start, None, []
+            start = self._start
+            self._start = None
+            self._blockers = []
             start([alone])
         elif others and monotonic() >= self._give_up_at:
             log.warning("job %s (%s) cannot run alone here until job %s ends", alone.job.id, alone.job.task, others[0].job.id)
@@ -128,16 +131,18 @@ class Quarantine:
     def awaits_suspects(self) -> bool:
         """Return whether released suspects are not yet due again, unless they wait for an abandoned thread, which may hang.
 
-        Call it when every outcome is stored, because the store counts a delay from its write.
+        Call this when every outcome is stored, because the store counts a delay from its write.
         """
         if self._longest_delay:
-            self.due_at, self._longest_delay = max(self.due_at, monotonic() + self._longest_delay), 0.0
+            self.due_at = max(self.due_at, monotonic() + self._longest_delay)
+            self._longest_delay = 0.0
         abandoned = self._slots.in_process() - self._slots.in_flight
         return monotonic() < self.due_at and abandoned.isdisjoint(self._blockers)
 
     def _count_survivors(self) -> None:
         """Drop the suspects that no longer run, and count those that ran to their end."""
-        before, present = self._suspects, self._slots.in_process()
+        before = self._suspects
+        present = self._slots.in_process()
         self._survived.update(losses for each, losses in before.items() if each.started is not None and each not in present)
         self._suspects = {each: before[each] for each in _active(before, self._slots.in_flight)}
         if not self._suspects and monotonic() - self._screened_at > _FORGET_AFTER + max(map(_seconds, before), default=0):
@@ -159,7 +164,9 @@ class Quarantine:
     def _hold(self, attempt: Attempt, start: Start) -> None:
         job = attempt.job
         log.warning("job %s (%s) was lost with its worker %d times: it will run alone", job.id, job.task, losses_of(job))
-        self.alone, self._start, self.claims_singly = attempt, start, True
+        self.alone = attempt
+        self._start = start
+        self.claims_singly = True
         self._give_up_at = monotonic() + max([MIN_DRAIN_TIMEOUT, *(2 * _seconds(each) for each in self._blockers)])
         self._suspects[attempt] = losses_of(job)
         self._slots.defer([attempt])
@@ -170,19 +177,20 @@ class Quarantine:
 
     def _postpone(self, reason: str, running: list[Attempt]) -> Released:
         """Return a release that backs off with the age of the jobs in the way. Suspects come back one by one."""
-        now, interval = monotonic(), max(_MIN_DELAY, _age(running[-1])) / len(running)
+        now = monotonic()
+        interval = max(_MIN_DELAY, _age(running[-1])) / len(running)
         self.due_at = min(max(self.due_at + interval, now + _MIN_DELAY, now + interval), now + _MAX_DELAY)
         self._longest_delay = max(self._longest_delay, self.due_at - now)
         return Released(reason, round((self.due_at - now) * SECOND))
 
 
 def _active(attempts: Iterable[Attempt], present: set[Attempt]) -> list[Attempt]:
-    """Return those that are present. One that waits for another job is left out, because that may be a suspect."""
+    """Return the attempts that are in `present` and do not wait for another job, which may be a suspect."""
     return [each for each in attempts if each in present and not waits_for_job(each)]
 
 
 def _age(attempt: Attempt) -> float:
-    """Return the seconds since the attempt started. Unlike `took`, they go on after a timeout."""
+    """Return the seconds since the attempt started. Unlike `took`, the age keeps growing after a timeout."""
     return 0.0 if attempt.started is None else (monotonic_ns() - attempt.started) / 1e9
 
 

@@ -40,7 +40,7 @@ class QueueSet:
         self._excluded = frozenset(excluded)
         given = declared_queues if queues is None else queues
         self._base = tuple(dict.fromkeys(name for name in given if name not in self._excluded))
-        """Queues that are always claimed from: the configured ones or, if it serves all, those that its tasks declare."""
+        """Queues that are always claimed from: the configured queues or, with `serves_all`, the tasks' declared queues."""
         self._seen: dict[str, float] = {}
         """When each discovered queue last had queued or held jobs, most recent last."""
         self.names = self._base
@@ -58,8 +58,12 @@ class QueueSet:
         return self.serves_all and self._clock() >= self.discovery_due_at
 
     def discover(self) -> bool:
-        """Look for new queues, and return whether a served one has queued jobs. It only reads, so idling writes nothing."""
-        queued, held = (self._store.queues(), []) if self._held is None else self._held.waiting_queues()
+        """Look for new queues, and return whether a served one has queued jobs. This writes nothing to the store."""
+        if self._held is None:
+            queued = self._store.queues()
+            held: Sequence[str] = []
+        else:
+            queued, held = self._held.waiting_queues()
         names = dict.fromkeys(name for name in (*queued, *held) if name not in self._excluded)
         now = self._clock()
         self.discovery_due_at = now + REFRESH_INTERVAL
@@ -87,7 +91,8 @@ class QueueSet:
         found = self._store.paused(self._now())
         self.paused_as_of = now = self._clock()
         self.pauses_due_at = float("inf") if found.next_in is None else now + max(found.next_in / SECOND, RETRY_DELAY)
-        before, self.paused = self.paused, found.queues
+        before = self.paused
+        self.paused = found.queues
         if self.paused != before:
             self.paused_tasks = paused_tasks(self.paused)
             self._select()

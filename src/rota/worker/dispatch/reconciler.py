@@ -69,7 +69,8 @@ class Reconciler:
             self._batches.lost_reply = False
             self.begin()
         if self.again_at is not None and monotonic() >= self.again_at:
-            self.needed, self.again_at = True, None
+            self.needed = True
+            self.again_at = None
         elif self._late and monotonic() >= self._late[0]:
             del self._late[0]
             self.again_at = monotonic() + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`

@@ -1,7 +1,7 @@
 """Job timeouts: interrupts overdue jobs and abandons those that keep running.
 
-The task's retry policy decides what happens next. It may be a user function that blocks, so each call runs in its own thread
-and the dispatcher never waits for it.
+The task's retry policy decides what happens next. The policy may be a user function that blocks, so each call runs in its own
+thread and the dispatcher never waits.
 """
 
 from __future__ import annotations
@@ -86,9 +86,9 @@ class Timeouts:
     def _abandon(self, attempt: Attempt) -> None:
         """Arrange to record the attempt as failed and reassign its slot, so that hung jobs do not use up the worker.
 
-        This extends the attempt's deadline and is called again when it passes. A retry policy that has not returned by then is
-        replaced by the default. It is not called for other jobs of the task until it returns, so it hangs at most one thread
-        per slot.
+        This method extends the attempt's deadline, and is called again at the new deadline. A retry policy that has not
+        returned by then is replaced by the default. A hung policy is not called for other jobs of the task, and so hangs at
+        most one thread per slot.
         """
         now = monotonic()
         self._policy_calls = [call for call in self._policy_calls if call.thread.is_alive()]

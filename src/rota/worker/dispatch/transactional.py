@@ -52,9 +52,9 @@ class TransactionalCompletions:
         if self.next_at is None or monotonic() < self.next_at:
             return False
         before = len(self._unresolved)
-        for worker, claim in {
-            (attempt.worker, attempt.job.claim) for attempt in self._unresolved
-        }:  # results are by job, not attempt
+        # The store's results are by job, so two attempts of one job must not share a call.
+        claims = {(attempt.worker, attempt.job.claim) for attempt in self._unresolved}
+        for worker, claim in claims:
             group = [attempt for attempt in self._unresolved if (attempt.worker, attempt.job.claim) == (worker, claim)]
             self._resolve(worker, [(attempt, self._unresolved[attempt]) for attempt in group])
         self._warned &= self._unresolved.keys()
@@ -85,7 +85,10 @@ class TransactionalCompletions:
                 self._write_alone(worker, attempt, outcome)
 
     def _write_alone(self, worker: str, attempt: Attempt, outcome: Outcome) -> None:
-        """The outcome is to blame, and is replaced, only if the store rejects it just after it has taken another write."""
+        """Write one outcome of a rejected batch, and write a substitute if the store rejects that outcome.
+
+        A heartbeat goes first: the outcome is to blame only if the store has just accepted another write.
+        """
         self._store.beat(worker, [], self._app.now())
         try:
             self._write(worker, [(attempt, outcome)])

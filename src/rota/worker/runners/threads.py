@@ -24,7 +24,7 @@ log = logging.getLogger("rota")
 
 
 Dispatch = Callable[[], Attempt | None]
-"""Dispatches until it has a job for this thread and returns it, so that another takes over. Returns `None` at the end."""
+"""Dispatches until there is a job for this thread, and returns that job. Returns `None` once the worker has stopped."""
 
 
 class Threads:
@@ -40,7 +40,7 @@ class Threads:
         self._starting = threading.Lock()
         self.children = ChildPool()
         self.context = Context()
-        """Each thread and each job runs in a copy of it. A thread's own copy gains variables while it dispatches."""
+        """Each thread and each job runs in a copy of this context. A thread's own copy gains variables while it dispatches."""
         self.delegate: Callable[[Callable[[], Outcome]], Outcome] | None = None
         """Makes the call that runs a job in another thread, and waits for it."""
 
@@ -97,7 +97,8 @@ class Threads:
 
     def _work(self) -> None:
         while (work := self._inbox.get()) is not None:
-            if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work)):
+            attempt = work if isinstance(work, Attempt) else self._dispatch(work)
+            if not self._serve(attempt):
                 return
             self._idle.append(None)
 
@@ -121,6 +122,7 @@ class Threads:
         return True
 
     def _outcome(self, attempt: Attempt) -> Outcome:
+        """Record the attempt's start if necessary, run the attempt and return its outcome."""
         try:
             self._slots.check_lease(attempt)
             if attempt.task.batching or needs_record(attempt):
