@@ -24,7 +24,7 @@ _FLASK_APP = "flask.app_ctx"
 
 
 def inherited(without: Container[ContextVar[Any]] = ()) -> Context:
-    """Return a context for jobs that outlive the caller: its variables, except these and its current trace."""
+    """Return a context for jobs that outlive the caller: the caller's variables, except `without` and the current trace."""
     context = Context()
     for variable, value in copy_context().items():
         is_trace = type(value).__module__ == "opentelemetry.context.context"
@@ -74,4 +74,5 @@ def _is_default(value: object) -> bool:
 
 
 def _is_copied(value: object) -> bool:
+    """Return whether a library changes this value in place, so that each job needs a copy."""
     return (type(value).__module__, type(value).__name__) in _COPIED

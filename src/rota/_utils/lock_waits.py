@@ -1,4 +1,4 @@
-"""Lets a thread go on with a duty while it waits for SQLite's write lock."""
+"""Lets a thread run a periodic callback while it waits for SQLite's write lock."""
 
 from __future__ import annotations
 
@@ -11,20 +11,21 @@ _thread = threading.local()
 
 
 @contextmanager
-def while_waiting(duty: Callable[[], None]) -> Iterator[None]:
-    """Call `duty` now and then during this thread's waits in the block. It must not write to the store."""
-    _thread.duty = duty
+def while_waiting(callback: Callable[[], None]) -> Iterator[None]:
+    """Call `callback` now and then during this thread's waits in the block. The callback must not write to the store."""
+    _thread.callback = callback
     try:
         yield
     finally:
-        _thread.duty = None
+        _thread.callback = None
 
 
-def do_duty() -> None:
-    if (duty := getattr(_thread, "duty", None)) is not None:
-        duty()
+def run_callback() -> None:
+    if (callback := getattr(_thread, "callback", None)) is not None:
+        callback()
 
 
 def acquire(lock: threading.Lock) -> None:
-    while not lock.acquire(timeout=_INTERVAL if getattr(_thread, "duty", None) else -1):
-        do_duty()
+    """Acquire the lock, running this thread's callback during the wait."""
+    while not lock.acquire(timeout=_INTERVAL if getattr(_thread, "callback", None) else -1):
+        run_callback()

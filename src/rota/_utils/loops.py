@@ -64,7 +64,7 @@ class Call(Generic[T]):
         self._error: BaseException | None = None
 
     def schedule(self, context: Context) -> None:
-        """Raises `RuntimeError` if the loop is closed."""
+        """Start the coroutine on the loop, in this context. Raises `RuntimeError` if the loop is closed."""
         try:
             self.loop.call_soon_threadsafe(self._start, context)
         except RuntimeError:
@@ -72,11 +72,15 @@ class Call(Generic[T]):
             raise
 
     def cancel(self) -> None:
+        def cancel_task() -> None:
+            if self.task is not None:
+                self.task.cancel()
+
         with suppress(RuntimeError):  # the loop is closed
-            self.loop.call_soon_threadsafe(lambda: self.task is None or self.task.cancel())
+            self.loop.call_soon_threadsafe(cancel_task)
 
     def result(self) -> T:
-        """Return or raise what the coroutine did. It must be done."""
+        """Return the coroutine's value or raise its exception. Call this only once `done` is set."""
         if self._values:
             return self._values[0]
         from asyncio import CancelledError
@@ -103,7 +107,7 @@ class EventLoop:
 
     def __init__(self, loop: AbstractEventLoop | None) -> None:
         self.loop = loop
-        """`None` until `get` has created it, in subclasses."""
+        """In subclasses, `None` until `get` has created the loop."""
         self.thread = threading.current_thread()
 
     def get(self) -> AbstractEventLoop:
@@ -142,7 +146,7 @@ class ThreadLoop(EventLoop):
         self._serving = True
 
     def get(self) -> AbstractEventLoop:
-        """Raises `RuntimeError` or `OSError` if the system is out of threads or file descriptors."""
+        """Start the loop once. Raises `RuntimeError` or `OSError` if the system is out of threads or file descriptors."""
         with self._lock:
             if self.loop is None:
                 if self._closing:
@@ -161,7 +165,9 @@ class ThreadLoop(EventLoop):
 
     def close(self, timeout: float) -> None:
         with self._lock:
-            loop, closed, self._closing = self.loop, self._closing, True
+            loop = self.loop
+            closed = self._closing
+            self._closing = True
         if loop is None:
             return
         if not closed:
@@ -218,7 +224,8 @@ class CallerLoop(EventLoop):
         with self._turn:
             if self.loop is None or self._running:
                 return
-            loop, self.loop, self._runner = self.loop, None, None
+            loop = self.loop
+            self.loop = self._runner = None
         call_outside_loop(lambda: _close(loop))
 
     def _reset(self) -> None:
@@ -237,7 +244,8 @@ class CallerLoop(EventLoop):
             self._turn.wait_for(lambda: call.done.is_set() or not self._running)
             if call.done.is_set():
                 return
-            self._running, runner = True, self._runner
+            self._running = True
+            runner = self._runner
         try:
             assert runner is not None
             while not call.done.is_set():

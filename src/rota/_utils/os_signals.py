@@ -159,10 +159,13 @@ class _Arrivals:
     """Reads the numbers that the interpreter writes to its wake-up socket as soon as a signal arrives."""
 
     def __init__(self, numbers: Collection[int], reader: socket.socket) -> None:
-        self._numbers, self._reader, self._lock = frozenset(numbers), reader, threading.Lock()
+        self._numbers = frozenset(numbers)
+        self._reader = reader
+        self._lock = threading.Lock()
         self._seen_at = -math.inf
 
     def age(self) -> float:
+        """Return the seconds since the latest of the signals was first seen, or infinity."""
         if hasattr(signal, "pthread_sigmask"):  # unblocking delivers a signal whose thread has not been scheduled yet
             signal.pthread_sigmask(signal.SIG_SETMASK, signal.pthread_sigmask(signal.SIG_BLOCK, self._numbers))
         with self._lock, suppress(OSError):  # nothing has arrived
@@ -209,8 +212,13 @@ def reset_sigterm_in_forks(in_job: Callable[[], object]) -> None:
 
 def _block() -> None:
     """Hold signals across the fork: Python discards those that reach a child before its fork hooks have run."""
-    numbers = {*_installed, *([signal.SIGTERM] if _job_checks else [])}
-    _forking.blocked = numbers and numbers.difference(signal.pthread_sigmask(signal.SIG_BLOCK, numbers))
+    numbers = set(_installed)
+    if _job_checks:
+        numbers.add(signal.SIGTERM)
+    if numbers:
+        already_blocked = signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
+        numbers.difference_update(already_blocked)
+    _forking.blocked = numbers
 
 
 def _unblock() -> None:
@@ -219,6 +227,7 @@ def _unblock() -> None:
 
 
 def _reset() -> None:
+    """Give a forked child the program's own signal handlers back."""
     try:
         _stop_noting()  # or the parent would take the child's signals for its own
         if any(in_job() for in_job in _job_checks):

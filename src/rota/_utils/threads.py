@@ -26,7 +26,9 @@ async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
 
 async def call_blocking(call: Callable[[], T], *, in_place: bool) -> T:
     """Make a blocking call in a new thread, or `in_place`, without yielding."""
-    return call() if in_place else await in_new_thread(call)
+    if in_place:
+        return call()
+    return await in_new_thread(call)
 
 
 class SerialThread:
@@ -52,9 +54,14 @@ class SerialThread:
             except BaseException as error:  # noqa: BLE001  # raised again in the awaiting coroutine
                 errors.append(error)
 
+        def wake_caller(ending: threading.Thread | None) -> None:
+            if not ended.done():
+                ended.set_result(ending)
+
         def report(ending: threading.Thread | None) -> None:
+            """`ending` is the serving thread if this call was its last, so that the caller can join the thread."""
             with suppress(RuntimeError):  # the loop is closed, so nothing awaits the result
-                loop.call_soon_threadsafe(lambda: None if ended.done() else ended.set_result(ending))
+                loop.call_soon_threadsafe(wake_caller, ending)
 
         with self._lock:
             self._calls.append((partial(copy_context().run, run), report))
@@ -97,7 +104,7 @@ def current_flow() -> object:
 
 
 def is_thread(flow: object) -> TypeGuard[threading.Thread]:
-    """Under gevent, a greenlet's thread object is no `threading.Thread`."""
+    """Return whether this is a thread, not a task. Under gevent, a greenlet's thread object is no `threading.Thread`."""
     return hasattr(flow, "is_alive")
 
 
@@ -112,7 +119,8 @@ async def without_asyncio(call: Callable[[], T]) -> T:
 
 async def sleep(seconds: float) -> None:
     """Sleep under asyncio or Trio."""
-    await interruptible_sleep()[0](seconds)
+    sleep_once, _ = interruptible_sleep()
+    await sleep_once(seconds)
 
 
 def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[[], None]]:

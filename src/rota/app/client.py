@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -85,7 +85,10 @@ T = TypeVar("T")
 
 
 class Client:
-    """Inserts jobs into the store: singly, in bulk or from coroutines. In eager mode it runs them instead.
+    """Inserts jobs into the store: singly, in bulk or from coroutines. In eager mode, runs the jobs instead.
+
+    An enqueue has four stages: `enqueue` calls the hooks, `_collect_or_insert` applies the caller's open scopes, `insert_now`
+    chooses between eager mode and the store, and `_insert` writes.
 
     Implements `rota.tasks.enqueuer.Enqueuer` and `rota.tasks.job.JobClient`.
     """
@@ -118,47 +121,51 @@ class Client:
         """Enqueue a list of one job, or the jobs of an `enqueue_many` call that `batch` describes."""
         if running_loop() is not None:
             awaited.refuse_await()
-        self._before_hooks("enqueues a job")
+        self._prepare_write("enqueues a job")
         if self.hooks.has_enqueue and batch is not None:
             with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True) as hooked:
-                return _reported(hooked, self._enqueue(hooked.stamp_all(jobs), connection))
+                return _report_to_hooks(hooked, self._collect_or_insert(hooked.stamp_all(jobs), connection))
         if self.hooks.has_enqueue and isinstance(jobs, list) and len(jobs) == 1:
             with HookedEnqueue(self.hooks, self.max_payload, jobs[0].task, jobs[0]) as hooked:
-                return _reported(hooked, self._enqueue([hooked.stamp(jobs[0])], connection))
-        return self._enqueue(jobs, connection)
+                return _report_to_hooks(hooked, self._collect_or_insert([hooked.stamp(jobs[0])], connection))
+        return self._collect_or_insert(jobs, connection)
 
     async def aenqueue(self, job: NewJob, connection: object = None) -> Job[Any]:
-        await self._abefore_hooks()
+        await self._aprepare_write()
         if not self.hooks.has_enqueue:
-            return await self._aenqueue(job, connection)
+            return await self._acollect_or_insert(job, connection)
         caller = await self.hooks.surroundings.acaller()
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller) as hooked:
-            return _reported(hooked, [await self._aenqueue(hooked.stamp(job), connection)])[0]
+            return _report_to_hooks(hooked, [await self._acollect_or_insert(hooked.stamp(job), connection)])[0]
 
     async def aenqueue_many(
         self, jobs: Iterable[NewJob], connection: object = None, batch: Batch | None = None
     ) -> list[Job[Any]]:
         """Enqueue many jobs. `jobs` is iterated in another thread, or on this loop if there is an async connection."""
-        await self._abefore_hooks()
-        keyed = batch is not None and (batch[1].key is not None or batch[1].sequence is not None)
+        await self._aprepare_write()
+        keyed = False
+        if batch is not None:
+            _, options = batch
+            keyed = options.key is not None or options.sequence is not None
         if not self.hooks.has_enqueue or batch is None:
-            return await self._aenqueue_many(jobs, connection, keyed)
+            return await self._acollect_or_insert_many(jobs, connection, keyed)
         caller = await self.hooks.surroundings.acaller()
         with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True, caller=caller) as hooked:
-            return _reported(hooked, await self._aenqueue_many(hooked.stamp_all(jobs), connection, keyed))
+            return _report_to_hooks(hooked, await self._acollect_or_insert_many(hooked.stamp_all(jobs), connection, keyed))
 
-    def _before_hooks(self, action: str) -> None:
+    def _prepare_write(self, action: str) -> None:
+        """Raise if the caller may not write, and import the modules that may declare enqueue hooks."""
         check_may_write(action)
         if self.packages is not None:
             self.packages.load()
 
-    async def _abefore_hooks(self) -> None:
+    async def _aprepare_write(self) -> None:
         check_may_write("enqueues a job")
         if self.packages is not None:
             await self._aload_packages()
 
     async def _aload_packages(self) -> None:
-        """A module may block or query when it is imported."""
+        """Import the pending packages in a thread, because an import may block or query."""
         if (packages := self.packages) is not None and packages.pending and not current_origin().is_import:
             await in_new_thread(packages.load)
 
@@ -173,7 +180,8 @@ class Client:
         await self._aload_packages()
         return await self.hooks.surroundings.acaller()
 
-    def _enqueue(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+    def _collect_or_insert(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+        """Add the jobs to the caller's open `together` block, or insert the jobs now if there is no such block."""
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add(jobs, connection)
@@ -202,9 +210,9 @@ class Client:
             error = raised.error
         finally:
             self._inserting.active = False
-        raise error
+        raise error  # outside the `except` block, so that `_IteratorError` is not chained
 
-    async def _aenqueue(self, job: NewJob, connection: object) -> Job[Any]:
+    async def _acollect_or_insert(self, job: NewJob, connection: object) -> Job[Any]:
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add([job], connection)[0]
@@ -218,7 +226,7 @@ class Client:
             self._warn_of_own_key([inserted])
         return Job(self, inserted.id, None, inserted.existed)
 
-    async def _aenqueue_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
+    async def _acollect_or_insert_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return await self.in_thread(lambda: together.add(jobs, connection))
@@ -229,7 +237,7 @@ class Client:
     async def ainsert_now(self, jobs: Iterable[NewJob], connection: object, may_wait: bool = True) -> list[Job[Any]]:
         """Async version of `insert_now`. `may_wait` says whether another transaction can block the insert."""
         if not needs_thread(connection):
-            return await self._aenqueue_on_connection(jobs, connection)
+            return await self._ainsert_on_connection(jobs, connection)
         if self.app.eager:
             return await run_lending_loop(lambda: self.insert_now(jobs, connection))
         return await self.batcher.run(lambda: self.insert_now(jobs, connection), may_wait=may_wait)
@@ -251,8 +259,9 @@ class Client:
         self, when: str | Timing, job: NewJob, *, repeated: bool = False, job_for: Callable[[Any], NewJob] | None = None
     ) -> None:
         """Declare a schedule. A `repeated` declaration is ignored if the app has it already."""
-        if not (repeated and (known := self.app._schedule_registry) is not None and known.has(job.task, when)):
-            self.app._add_schedule(Entry(timing_of(when), job, job_for=job_for))
+        if repeated and (known := self.app._schedule_registry) is not None and known.has(job.task, when):
+            return
+        self.app._add_schedule(Entry(timing_of(when), job, job_for=job_for))
 
     def save_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
@@ -269,7 +278,10 @@ class Client:
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""
-        entry = None if (registry := self.app._schedule_registry) is None else registry.entries.get((task, name))
+        registry = self.app._schedule_registry
+        if registry is None:
+            return None
+        entry = registry.entries.get((task, name))
         return None if entry is None else entry.cron
 
     def joined_connection(self, connection: object) -> object:
@@ -277,11 +289,11 @@ class Client:
         return self._connection_or_scope(connection)
 
     def expected_post(self, id: str, connection: object) -> Inserted | None:
-        """Return the result of a post to a key that waits for a commit elsewhere. It cannot show whether the key is taken."""
+        """Return the presumed result of a post that waits for another database's commit: a new job, as if the key were free."""
         return Inserted(id)
 
     def check_task(self, job: NewJob) -> None:
-        """Raise unless the task is declared here, and then takes these arguments, or was declared by a worker."""
+        """Raise if neither this app nor a worker has declared the job's task, or if this app's task rejects the arguments."""
         if (task := self.app.tasks.get(job.task)) is not None:
             task.signature.by_name(job.args)
         elif not self._defaults.is_known(job.task):
@@ -291,7 +303,7 @@ class Client:
             )
 
     def with_declared_key(self, job: NewJob) -> NewJob:
-        """Add the unique key that its task computes to a job that is sent by name. Raises `ConfigError` without the code."""
+        """Compute the unique key of a job that is sent by name. Raises `ConfigError` if the task's code is not here."""
         if (task := self.app.tasks.get(job.task)) is None or task.unique_key is None or job.args.startswith(PENDING_PREFIX):
             raise ConfigError(
                 f"{job.task} computes its unique key from its arguments, which needs the task's code: enqueue through the "
@@ -300,7 +312,7 @@ class Client:
         return task.unique_key.add_to(job, *task.signature.decode(job.args))
 
     def with_declared_fair(self, job: NewJob) -> NewJob:
-        """Add the fairness key that its task computes to a job that is sent by name, if the code is here."""
+        """Compute the fairness key of a job that is sent by name, if the task's code is here."""
         if (task := self.app.tasks.get(job.task)) is None or task.fair is None or job.fair is not None:
             return job
         try:
@@ -324,6 +336,7 @@ class Client:
         return await self._defaults.aget(name, self._connection_or_scope(connection))
 
     def _connection_or_scope(self, connection: object) -> object:
+        """Return the connection to enqueue on: the given one, or that of `app.within` or of an open `@app.transaction`."""
         if connection is None and (scope := ConnectionScope.of(self)) is not None:
             connection = scope.connection
         if (work := current_scope()) is None:
@@ -376,8 +389,10 @@ class Client:
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
         """Read jobs. Unless `committed` is set, a subclass may include those of the caller's open transaction."""
         known = [id for id in ids if is_id(id)]
-        if (together := Together.of(self)) is not None and (collected := next(filter(together.collected, known), None)):
-            raise JobNotFound(f"job {collected} is not stored until its app.together() block ends: read it after the block")
+        if (together := Together.of(self)) is not None:
+            for id in known:
+                if together.collected(id):
+                    raise JobNotFound(f"job {id} is not stored until its app.together() block ends: read it after the block")
         self._join_test(known)
         found = self.app.store.get(known) if known else []
         if committed:
@@ -398,6 +413,7 @@ class Client:
             raise JobNotFound(f"job {id} is not committed yet, so no worker can see it: run it with drain()")
 
     def _join_test(self, ids: Sequence[str]) -> None:
+        """Let the store see these jobs if a test has enqueued them in a transaction that is still open."""
         if self.test_transactions is not None:
             self.test_transactions.join_for(ids)
 
@@ -488,7 +504,7 @@ class Client:
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="save_step")
 
     def signal_store(self) -> SignalStore:
-        """The same for signals and streams."""
+        """Return where signals and streams are kept. Raises `NotSupported` if the store lacks that feature."""
         return self.eager_workflows if self.app.eager else extended(self.app.store, needs="signal")
 
     def key_store(self) -> tuple[KeyStore, Micros]:
@@ -496,10 +512,12 @@ class Client:
         now = self.app.now()
         if self.app.eager:
             return self._eager_keys, machine_now() if now is None else now
-        return extended(self.app.store), self.app.store.vitals().now if now is None else now
+        if now is None:
+            now = self.app.store.vitals().now
+        return extended(self.app.store), now
 
     def link_store(self) -> WorkflowStore:
-        """Return where to read links and steps. A store that lacks them has none."""
+        """Return where to read links and steps. A store without that feature returns empty results."""
         return self.eager_workflows if self.app.eager else extended(self.app.store)
 
     def signal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
@@ -533,16 +551,18 @@ class Client:
             awaited.refuse_await()
         self._check_not_inserting()
         with self._posting(job, message, id_until, connection) as (post, handle):
-            return handle(self._post_eagerly(post, connection) if self.app.eager else post.send())
+            if self.app.eager:
+                return handle(self._post_eagerly(post, connection))
+            return handle(post.send())
 
     async def apost_to_key(
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Job[Any] | None:
         caller = await self.acaller()
         with self._posting(job, message, id_until, connection, caller=caller) as (post, handle):
-            return handle(
-                await (run_lending_loop(partial(self._post_eagerly, post, connection)) if self.app.eager else post.asend())
-            )
+            if not self.app.eager:
+                return handle(await post.asend())
+            return handle(await run_lending_loop(partial(self._post_eagerly, post, connection)))
 
     @contextmanager
     def _posting(
@@ -553,23 +573,28 @@ class Client:
         connection: object,
         caller: Caller = nullcontext,
     ) -> Iterator[tuple[messages.PostToKey, Callable[[Inserted | Job[Any] | None], Job[Any] | None]]]:
-        """Surround a post to a key with the enqueue hooks. Yield it with a function that turns its result into a handle."""
-        self._before_hooks("posts a message")
+        """Surround a post to a key with the enqueue hooks. Yield the post, and a function from its result to a handle."""
+        self._prepare_write("posts a message")
         connection = self.joined_connection(connection)
-        with (
-            HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller)
-            if self.hooks.has_enqueue
-            else nullcontext() as hooked
-        ):
+        hooks: AbstractContextManager[HookedEnqueue | None] = nullcontext()
+        if self.hooks.has_enqueue:
+            hooks = HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller)
+        with hooks as hooked:
 
             def handle(result: Inserted | Job[Any] | None) -> Job[Any] | None:
-                jobs = [result] if isinstance(result, Job) else []
-                if isinstance(result, Inserted):
+                jobs: list[Job[Any]] = []
+                if isinstance(result, Job):
+                    jobs = [result]
+                elif isinstance(result, Inserted):
                     jobs = [Job(self, result.id, None, result.existed)]
-                    jobs = jobs if connection is None else in_transaction(jobs)
-                return next(iter(of_task(job.task, jobs if hooked is None else _reported(hooked, jobs))), None)
+                    if connection is not None:
+                        jobs = in_transaction(jobs)
+                if hooked is not None:
+                    _report_to_hooks(hooked, jobs)
+                return next(iter(of_task(job.task, jobs)), None)
 
-            job = job if hooked is None else hooked.stamp(job)
+            if hooked is not None:
+                job = hooked.stamp(job)
             yield messages.PostToKey(self, job, message, id_until, connection), handle
 
     def _post_eagerly(self, post: messages.PostToKey, connection: object) -> Job[Any] | None:
@@ -584,7 +609,8 @@ class Client:
             if envelope.id_key is None:
                 return [run()]
             marker = replace(envelope.job, task=NO_TASK, key=envelope.id_key, key_for=post.id_for)
-            return [] if (job := self._eager_keys.run_once(marker, now, run)).existed else [job]
+            job = self._eager_keys.run_once(marker, now, run)
+            return [] if job.existed else [job]
 
         return next(iter(self._run_after_commit(self.joined_connection(connection), [envelope.job], run_once)), None)
 
@@ -594,7 +620,7 @@ class Client:
         return self.link_store().waiting([id]).get(id)
 
     def waiter(self, id: str) -> Waiter:
-        """Does no I/O, so a coroutine may call it."""
+        """Return a waiter for the job's end. Does no I/O, so a coroutine may call this."""
         return extended(self.app.store).waiter(id) if self.app._lazy_store.is_open else Waiter()
 
     def check_may_block(self, id: str) -> None:
@@ -615,7 +641,9 @@ class Client:
         if not (self.app.eager or (rows and rows[0].state is State.SUCCEEDED)):
             kept = extended(self.app.store).kept_outcome(id)
         if link.result is not None:
-            return self.read_result(rows[0].task if rows else kept.task if kept else "", link.result)
+            if rows:
+                return self.read_result(rows[0].task, link.result)
+            return self.read_result(kept.task if kept else "", link.result)
         if kept is not None and kept.state is State.SUCCEEDED and link.outcome is State.SUCCEEDED:
             return result_of(self, kept.task, kept.result, kept.reason)
         if not rows:
@@ -638,7 +666,7 @@ class Client:
         return jobs if connection is None else in_transaction(jobs)
 
     def _warn_of_own_key(self, inserted: list[Inserted]) -> None:
-        """A job that enqueues its successor under its own key gets itself back. Some rely on that to stop a loop."""
+        """Warn once per task if an enqueue has returned the running job. This is no error: some loops rely on it to stop."""
         job = running_job()
         if job is not None and job.task not in self._warned_of_key and any(each.id == job.id for each in inserted):
             self._warned_of_key.add(job.task)
@@ -651,6 +679,7 @@ class Client:
             )
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:
+        """Write the jobs on the caller's connection, or else on the store's own. Django's client overrides this."""
         if connection is not None:
             return on_connection.insert(
                 connection, jobs, self.app._lazy_store.open_for_transaction, self.app.now, self.test_transactions
@@ -661,6 +690,7 @@ class Client:
         return store.insert(checked_jobs(store, jobs), self.app.now())
 
     def _insert_batch(self, jobs: Sequence[NewJob], *, again: bool = False) -> list[Inserted]:
+        """Write the jobs that the batcher has collected from concurrent `aenqueue` calls."""
         store = self.app.store
         for job in filter(has_options, jobs):
             check_options(store, job)
@@ -668,7 +698,7 @@ class Client:
             return extended(store).try_insert(jobs, self.app.now(), again=again)
         return store.insert(jobs, self.app.now())
 
-    async def _aenqueue_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
+    async def _ainsert_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         if self.app.eager:
             async_adapter(connection, "enqueue")
             return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
@@ -682,11 +712,10 @@ class Client:
         raise error
 
     async def _aopen_store(self) -> Store:
-        return (
-            lazy_store.open_for_transaction()
-            if (lazy_store := self.app._lazy_store).is_open
-            else await self.in_thread(lazy_store.open_for_transaction)
-        )
+        lazy_store = self.app._lazy_store
+        if lazy_store.is_open:
+            return lazy_store.open_for_transaction()
+        return await self.in_thread(lazy_store.open_for_transaction)
 
     def _enqueue_eagerly(self, jobs: Iterable[NewJob]) -> list[Job[Any]]:
         jobs = list(jobs)  # validates every call before any job runs
@@ -698,9 +727,13 @@ class Client:
         task = self.app.tasks.get(new.task)
         if task is None:
             raise ConfigError(f"eager mode runs jobs in this process, and no task here is named {new.task}: import its module")
-        now = machine_now() if (own := self.app.now()) is None else own
+        now = self.app.now()
+        if now is None:
+            now = machine_now()
         run = partial(eager.run_eagerly, self, new, task, now)
-        return run() if new.key_for is None else self._eager_keys.run_once(new, now, run)
+        if new.key_for is None:
+            return run()
+        return self._eager_keys.run_once(new, now, run)
 
     def _check_can_change(self) -> None:
         check_may_write("changes a job")
@@ -715,7 +748,7 @@ class Client:
             )
 
 
-def _reported(hooked: HookedEnqueue, jobs: list[Job[Any]]) -> list[Job[Any]]:
+def _report_to_hooks(hooked: HookedEnqueue, jobs: list[Job[Any]]) -> list[Job[Any]]:
     hooked.stored([Inserted(job.id, job.existed) for job in jobs])
     return jobs
 
@@ -728,6 +761,7 @@ class _IteratorError(Exception):
 
 
 def _guard_iterator(jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+    """Return the jobs, wrapping any exception of the caller's iterator in `_IteratorError`."""
     if isinstance(jobs, list):
         return jobs
 

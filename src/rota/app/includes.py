@@ -40,7 +40,7 @@ class Includable(ABC):
 
     def __init__(self) -> None:
         self._modules: set[str] = set()
-        """The modules that declare its tasks."""
+        """The modules that declare the blueprint's tasks."""
         _blueprints[self] = None
 
     @abstractmethod
@@ -61,7 +61,7 @@ def including_apps(module: str) -> list[Any]:
 
 
 class Packages:
-    """Thread-safe without a lock, which could deadlock with the import system's own."""
+    """The packages that an app has yet to import. Thread-safe without a lock, which could deadlock with Python's imports."""
 
     def __init__(self) -> None:
         self.pending: tuple[str | Callable[[], bool], ...] = ()
@@ -80,15 +80,21 @@ class Packages:
         with self.deferred():
             unfinished: list[object] = []
             while name := next((each for each in self.pending if each not in unfinished), None):
-                if _import_package(name) if isinstance(name, str) else name():
+                if isinstance(name, str):
+                    _import_package(name)
+                    is_done = True
+                else:
+                    is_done = name()
+                if is_done:
                     self.pending = tuple(other for other in self.pending if other != name)
                 else:
                     unfinished.append(name)
 
     @contextmanager
     def deferred(self) -> Iterator[None]:
-        """Import nothing in this thread during the block. It declares something, so its module may be only half imported."""
-        before, self._thread.deferred = getattr(self._thread, "deferred", False), True
+        """Import nothing in this thread during the block. A module that declares something may be only half imported."""
+        before = getattr(self._thread, "deferred", False)
+        self._thread.deferred = True
         try:
             yield
         finally:
@@ -116,17 +122,16 @@ class _AfterImports:
 
 
 def is_task_module(module: str, package: str) -> bool:
-    """Return whether including the package covers this module: it is the package, or in a `tasks` module of it."""
+    """Return whether the module is the package itself, or is in one of the package's `tasks` modules."""
     return module == package or (module.startswith(f"{package}.") and "tasks" in module.split(".")[package.count(".") :])
 
 
-def _import_package(name: str) -> bool:
+def _import_package(name: str) -> None:
     from importlib.resources import files  # slow to import, and few apps need it
 
     if hasattr(package := import_module(name), "__path__"):
         for module in _task_modules(name, files(package)):
             import_module(module)
-    return True
 
 
 def _task_modules(package: str, folder: Traversable) -> Iterator[str]:

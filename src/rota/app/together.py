@@ -30,7 +30,7 @@ class Inserter(JobClient, Protocol):
 
 
 class WaitingStep(Protocol):
-    """A step that is saved once the jobs that it enqueued in a scope are inserted, on this connection if there is one."""
+    """A step that has enqueued jobs in a scope. The step is saved after the scope's insert, on the same connection."""
 
     def save(self, connection: object) -> None: ...
     async def asave(self, connection: object) -> None: ...
@@ -51,7 +51,9 @@ class Together:
     def __enter__(self) -> None:
         if self._open:
             raise ConfigError("this scope is already open: call app.together() for each `with` block")
-        self._outer, self._open, self._steps = Together.of(self._owner), True, []
+        self._outer = Together.of(self._owner)
+        self._open = True
+        self._steps = []
         _scopes.set((*_scopes.get(), self))
 
     def __exit__(self, failed: type[BaseException] | None, *_: object) -> None:
@@ -79,9 +81,9 @@ class Together:
 
     @staticmethod
     def around(client: Inserter, connection: object) -> list[Together]:
-        """Return the open scopes that seem to cover an enqueue by a client that has no scope of its own.
+        """Return the open scopes of other apps around an enqueue, for `check_store`. The client has no open scope itself.
 
-        A hook's enqueue is not the block's, and one in the caller's transaction commits or rolls back with that.
+        No scope applies to a hook's enqueue, or to an enqueue that commits or rolls back with the caller's transaction.
         """
         if not (scopes := _scopes.get()) or in_enqueue_hook() or client.joined_connection(connection) is not None:
             return []
@@ -121,7 +123,7 @@ class Together:
 
     @property
     def size(self) -> int:
-        """The number of jobs that it has collected."""
+        """The number of jobs that this scope has collected."""
         return len(self._jobs)
 
     def add_step(self, step: WaitingStep) -> None:

@@ -9,6 +9,7 @@ from contextvars import ContextVar
 from itertools import dropwhile, islice
 from traceback import StackSummary
 from types import FrameType, TracebackType
+from typing import Any
 
 from rota.codec.text import clean, escape
 from rota.model import Failure
@@ -100,9 +101,13 @@ def format_stack(frames: list[FrameType]) -> str:
     """Format running frames like a traceback, without Rota's own leading ones and the middle of a very deep stack."""
     calls = [(frame, frame.f_lineno or 0) for frame in list(dropwhile(_is_rota_frame, frames)) or frames]
     if (left_out := len(calls) - _HEAD_FRAMES - _TAIL_FRAMES) > 0:
-        lines = [*_lines(calls[:_HEAD_FRAMES]), f"  … {left_out:,} frames left out …", *_lines(calls[-_TAIL_FRAMES:])]
+        lines = [
+            *_format_frames(calls[:_HEAD_FRAMES]),
+            f"  … {left_out:,} frames left out …",
+            *_format_frames(calls[-_TAIL_FRAMES:]),
+        ]
     else:
-        lines = _lines(calls)
+        lines = _format_frames(calls)
     return _truncate_middle("\n".join(lines), MAX_TRACE_LENGTH)
 
 
@@ -139,7 +144,7 @@ def _format_chain(error: BaseException, message: str | None, seen: set[int], dep
 def _format_exception(error: BaseException, message: str | None, seen: set[int], depth: int) -> Iterator[str]:
     if error.__traceback__ is not None:
         yield "Traceback (most recent call last):"
-        yield from _frames(error.__traceback__)
+        yield from _format_traceback(error.__traceback__)
     text = clean(message_of(error) if message is None else message, MAX_MESSAGE_LENGTH)
     yield f"{_type_name(error)}: {text}" if text else _type_name(error)
     yield from _notes(error)
@@ -156,19 +161,19 @@ def _format_exception(error: BaseException, message: str | None, seen: set[int],
             yield f"  +---- {len(members) - _MAX_MEMBERS} more left out"
 
 
-def _frames(traceback: TracebackType) -> Iterator[str]:
+def _format_traceback(traceback: TracebackType) -> Iterator[str]:
     """Yield the lines for the frames, omitting Rota's own leading frames and the middle of a very deep stack."""
-    frames = _walk(traceback)
+    frames = _task_frames(traceback)
     head = list(islice(frames, _HEAD_FRAMES))
     tail: deque[tuple[FrameType, int]] = deque(maxlen=_TAIL_FRAMES)
     total = len(head)
     for frame in frames:
         tail.append(frame)
         total += 1
-    yield from _lines(head)
+    yield from _format_frames(head)
     if left_out := total - len(head) - len(tail):
         yield f"  … {left_out:,} frames left out …"
-    yield from _lines(list(tail))
+    yield from _format_frames(list(tail))
 
 
 def _skip_rota_frames(traceback: TracebackType | None) -> TracebackType | None:
@@ -178,7 +183,7 @@ def _skip_rota_frames(traceback: TracebackType | None) -> TracebackType | None:
     return first or traceback  # if all frames are Rota's own, show them
 
 
-def _walk(traceback: TracebackType) -> Iterator[tuple[FrameType, int]]:
+def _task_frames(traceback: TracebackType) -> Iterator[tuple[FrameType, int]]:
     step = _skip_rota_frames(traceback)
     while step is not None:
         yield step.tb_frame, step.tb_lineno
@@ -190,7 +195,7 @@ def _is_rota_frame(frame: FrameType) -> bool:
     return isinstance(module, str) and (module == "rota" or module.startswith("rota."))
 
 
-def _lines(frames: list[tuple[FrameType, int]]) -> list[str]:
+def _format_frames(frames: list[tuple[FrameType, int]]) -> list[str]:
     try:
         return [line.rstrip("\n")[:_MAX_LINE_LENGTH] for line in StackSummary.extract(iter(frames)).format()]
     except Exception:  # noqa: BLE001  # reading source lines runs third-party loaders
@@ -199,8 +204,10 @@ def _lines(frames: list[tuple[FrameType, int]]) -> list[str]:
 
 def _notes(error: BaseException) -> Iterator[str]:
     try:
-        notes = error.__notes__
-        for note in islice(notes if isinstance(notes, list | tuple) else [notes], _MAX_MEMBERS):
+        notes: Any = error.__notes__
+        if not isinstance(notes, list | tuple):
+            notes = [notes]
+        for note in islice(notes, _MAX_MEMBERS):
             yield clean(str(note), MAX_MESSAGE_LENGTH)
     except AttributeError:
         return

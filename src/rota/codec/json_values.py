@@ -16,11 +16,6 @@ from rota.codec.values import brief, children, describe_type, is_model
 from rota.errors import ArgumentsError, PayloadTooLarge
 
 
-def encode_json(value: object) -> bytes:
-    """Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
-    return _encode(value)
-
-
 def decode_hook(kind: type, value: object) -> object:
     """Decode a type that msgspec does not support: a path, which is stored as a string, `object` or a frozen date."""
     if kind is object:
@@ -74,7 +69,8 @@ class NotSerializable(TypeError):
     """A value cannot be serialized as JSON."""
 
 
-_encode = msgspec.json.Encoder(enc_hook=encode_hook).encode
+encode_json = msgspec.json.Encoder(enc_hook=encode_hook).encode
+"""Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
 
 
 def _find_unencodable(value: object, path: str, error: BaseException) -> tuple[str, object, BaseException]:
@@ -83,7 +79,7 @@ def _find_unencodable(value: object, path: str, error: BaseException) -> tuple[s
         return path, value, error  # encoded as a whole, so the fields need no JSON form of their own
     for step, part in children(value):
         try:
-            _encode({part: None} if step.startswith("[key ") else part)
+            encode_json({part: None} if step.startswith("[key ") else part)
         except RecursionError:
             raise
         except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything

@@ -93,7 +93,7 @@ class Signature:
             return self._encode_bound(schema, self._bind(schema, args, kwargs), limit)
         if schema.converters:
             self._dump_converted(schema, filled)
-        payload = self._write(schema, filled)
+        payload = self._encode_struct(schema, filled)
         check_size(payload, limit, f"the payload of {self._name}")
         self._verify(schema, filled, payload)
         return payload.decode()
@@ -201,7 +201,8 @@ class Signature:
 
         In a task's result, an array that is not annotated as one becomes a list. A step's value would return to the task.
         """
-        converter, path = self._result or self._result_or_plain(), f"{self._name}: the result"
+        converter = self._result or self._result_or_plain()
+        path = f"{self._name}: the result"
         try:
             return bytes(_dump(converter, value, path)).decode()
         except ArgumentsError:
@@ -234,8 +235,13 @@ class Signature:
         return None
 
     def _result_or_plain(self) -> Converter:
-        """The fallback is not cached: a forward reference may be defined, or a type registered, after the first use."""
-        return ANY if self._keep_result and self._result_problem() else self._resolve_result()
+        """Return the result's converter, or the plain JSON converter if a kept result has an unusable annotation.
+
+        The fallback is not cached: a forward reference may be defined, or a type registered, after the first use.
+        """
+        if self._keep_result and self._result_problem():
+            return ANY
+        return self._resolve_result()
 
     def _resolve_result(self) -> Converter:
         self._result = self._result or result_converter(self._function, self._name)
@@ -255,6 +261,7 @@ class Signature:
             ) from None
 
     def _encode_bound(self, schema: ArgumentSchema, arguments: dict[str, Any], limit: int) -> str:
+        """Encode arguments that are bound to parameter names. This is the slow path of `encode`, for any signature."""
         if "*" in arguments.get(self._varkw(schema), {}):
             raise ArgumentsError(f"{self._name}: the argument name '*' is reserved for positional arguments: rename it")
         if schema.unfilled:
@@ -266,7 +273,7 @@ class Signature:
             arguments[name] = raw if unpack is None else unpack.decode(raw)
         fields = dict(zip(schema.names, schema.struct.__struct_fields__, strict=True))
         filled = schema.struct(**{fields[name]: value for name, value in arguments.items()})
-        payload = self._write(schema, filled)
+        payload = self._encode_struct(schema, filled)
         check_size(payload, limit, f"the payload of {self._name}")
         self._verify(schema, filled, payload)
         args, kwargs = self._split(schema, arguments)
@@ -275,6 +282,7 @@ class Signature:
         return payload.decode()
 
     def _decode_bound(self, schema: ArgumentSchema, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Decode a payload by binding its arguments to the parameters. This is the slow path of `decode`."""
         if slots_of(text):
             raw_args, raw_kwargs = split_payload(text, lambda slot: Pending())
             return self._convert_each(schema, self._bind(schema, tuple(raw_args), raw_kwargs), _load_any, {})[:2]
@@ -301,19 +309,31 @@ class Signature:
         unpack: Mapping[object, Decoder[Any]],
     ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
         """Convert the arguments one by one, leaving the pending ones in their places, also within `*args` and `**kwargs`."""
+
+        def converted(name: str, value: object) -> Any:
+            converter = schema.converters.get(name) or Native(schema.types[name])
+            result = convert(converter, value, f"{self._name}: {name}")
+            decoder = unpack.get(schema.signature.parameters[name].kind)
+            return result if decoder is None else decoder.decode(result)
+
         pending = set()
         for name, value in arguments.items():
             kind = schema.signature.parameters[name].kind
-            items: dict[Any, Any] = dict(enumerate(value)) if kind is VARARGS else dict(value) if kind is VARKW else {0: value}
+            if kind is not VARARGS and kind is not VARKW:
+                if isinstance(value, Pending):
+                    pending.add(name)
+                else:
+                    arguments[name] = converted(name, value)
+                continue
+            items: dict[Any, Any] = dict(enumerate(value)) if kind is VARARGS else dict(value)
             known = {key: item for key, item in items.items() if not isinstance(item, Pending)}
             if len(known) < len(items):
                 pending.add(name)
-            if known:
-                whole = tuple(known.values()) if kind is VARARGS else known if kind is VARKW else value
-                done = convert(schema.converters.get(name) or Native(schema.types[name]), whole, f"{self._name}: {name}")
-                done = unpack[kind].decode(done) if kind in unpack else done
-                items |= dict(zip(known, done, strict=True)) if kind is VARARGS else done if kind is VARKW else {0: done}
-            arguments[name] = tuple(items.values()) if kind is VARARGS else items if kind is VARKW else items[0]
+            if known and kind is VARARGS:
+                items.update(zip(known, converted(name, tuple(known.values())), strict=True))
+            elif known:
+                items.update(converted(name, known))
+            arguments[name] = tuple(items.values()) if kind is VARARGS else items
         return *self._split(schema, arguments), frozenset(pending)
 
     def _dump_converted(self, schema: ArgumentSchema, filled: msgspec.Struct) -> None:
@@ -351,9 +371,10 @@ class Signature:
         return args + more, kwargs | arguments.get(self._varkw(schema), {})
 
     def _varkw(self, schema: ArgumentSchema) -> str:
+        """Return the name of the `**kwargs` parameter, or an empty string."""
         return next((name for name, parameter in schema.signature.parameters.items() if parameter.kind is VARKW), "")
 
-    def _write(self, schema: ArgumentSchema, filled: msgspec.Struct) -> bytes:
+    def _encode_struct(self, schema: ArgumentSchema, filled: msgspec.Struct) -> bytes:
         try:
             return encode_json(filled)
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything

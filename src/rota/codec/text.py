@@ -7,7 +7,7 @@ import re
 import msgspec
 
 _UNSAFE = r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ud800-\udfff]|\r(?!\n)"
-"""Compiled on first use: such wide ranges take milliseconds to compile, and most processes see only printable text."""
+"""Control characters and lone surrogates. Compiled on first use, which takes milliseconds and which few processes reach."""
 _INVISIBLE = (
     _UNSAFE + r"|[\u00ad\u061c\u180e\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\U000e0000-\U000e007f]"
 )
@@ -104,7 +104,11 @@ def _truncate(text: str, width: int) -> str:
 
 def _escaped(match: re.Match[str]) -> str:
     code = ord(match[0])
-    return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" if code < 0x10000 else f"\\U{code:08x}"
+    if code < 0x100:
+        return f"\\x{code:02x}"
+    if code < 0x10000:
+        return f"\\u{code:04x}"
+    return f"\\U{code:08x}"
 
 
 def _json_escaped(match: re.Match[str]) -> str:

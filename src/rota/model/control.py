@@ -113,7 +113,7 @@ class Suspend(BaseException):
         self.parked = parked
         self.listens = listens
         self.rolls_back = rolls_back
-        """Whether the transactions that it leaves must not commit."""
+        """Whether the transactions that this exception unwinds must not commit."""
 
 
 class Halt(BaseException):
@@ -130,7 +130,9 @@ class Continue(BaseException):
 
 def is_continue(error: BaseException) -> bool:
     """Return whether the error is `Continue`, or a group that contains only those."""
-    return all(map(is_continue, error.exceptions)) if isinstance(error, BaseExceptionGroup) else isinstance(error, Continue)
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_continue, error.exceptions))
+    return isinstance(error, Continue)
 
 
 def is_wait(error: BaseException) -> bool:

@@ -15,21 +15,21 @@ class Cause(StrEnum):
     """Why an attempt ended, where Rota acts on more than its outcome. Later releases may add values."""
 
     CALL_FAILED = "call_failed"
-    """A call of a batch failed that it shared with other items. This used no attempt."""
+    """The job shared a call of a batch with other items, and that call failed. This used no attempt."""
     UNSTARTED = "unstarted"
-    """Its worker was lost before its last attempt had a recorded start. This used no attempt."""
+    """The worker was lost before the job's last attempt had a recorded start. This used no attempt."""
     LOST_TOGETHER = "lost_together"
-    """It was lost repeatedly, and this time its worker had other jobs. This used no attempt."""
+    """The job was lost repeatedly, and this time the worker had other jobs. This used no attempt."""
     LOST_ALONE = "lost_alone"
-    """It was lost repeatedly, and this time it had started and was its worker's only job."""
+    """The job was lost repeatedly, and this time had started and was the worker's only job."""
     INTERRUPTED = "interrupted"
-    """It runs at most once, and may have done any part of its work."""
+    """The job runs at most once, and may have done any part of its work."""
     SUPERSEDED = "superseded"
-    """Celery's `retry` has continued it as another job."""
+    """Celery's `retry` has continued the job as another job."""
     CONFLICT = "conflict"
-    """Its transaction ended in a serialization failure or a deadlock. This used no attempt."""
+    """The job's transaction ended in a serialization failure or a deadlock. This used no attempt."""
     THROTTLED = "throttled"
-    """It raised `Snooze` with `limit`. This used no attempt."""
+    """The task raised `Snooze` with `limit`. This used no attempt."""
 
 
 @like_dataclass
@@ -92,17 +92,17 @@ class Snoozed(Struct, frozen=True):
 
     wait: Micros
     parked: bool = False
-    """Whether it waits for the jobs that its steps enqueued. If they have all been counted, it is queued immediately."""
+    """Whether the job waits for the children that its steps enqueued. If all have been counted, the job is queued at once."""
     reason: str | None = None
     """What a suspended job waits for. It is logged, and not stored."""
     listens: bool = False
-    """Whether a signal, a child that fails or its last child ends the wait early. If it is `parked`, nothing else does."""
+    """Whether a signal, a failed child or the last child ends the wait early. If the job is `parked`, nothing else does."""
     continuation: Continuation | None = None
     """Set if the job continues as new. See `ExtendedStore.take_message`."""
     failure: Failure | None = None
     """The error of a step that waits for its next attempt. A store keeps it like that of `Again`."""
     has_failed: bool = False
-    """Whether that attempt was made in this run."""
+    """Whether the step's `failure` happened in this run of the job."""
     closing: Cooldown | None = None
     """Set if the job was throttled, even if it selected none of its task's limits."""
 
@@ -117,9 +117,9 @@ class Released(Struct, frozen=True):
     reason: str
     wait: Micros = 0
     looks: int = 0
-    """How many times in a row, including this one, it was released for an unknown task or version."""
+    """How many times in a row, including this one, the job was released for an unknown task or version."""
     keeps_position: bool = False
-    """Whether it keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
+    """Whether the job keeps its due time, and so its position in the queue. `wait` must then be 0. A store may ignore this."""
     withdraws_start: bool = False
     """Whether the task function was never called, although its start may have been recorded. See `ExtendedStore`."""
     cause: Cause | None = None

@@ -43,7 +43,7 @@ class WorkerRow(Struct, frozen=True):
     host: str
     pid: int
     queues: list[str] | None
-    """The queues that it serves, or `None` for all. Empty while it only finishes its running jobs."""
+    """The queues that the worker serves, or `None` for all. Empty while the worker only finishes its running jobs."""
     tasks: list[str]
     concurrency: int
     lease: Micros
@@ -54,52 +54,55 @@ class WorkerRow(Struct, frozen=True):
     trouble: str | None = None
     """The error that crashed the worker which this row represents or replaces, if one crashed."""
     limits: list[tuple[str, str]] | None = None
-    """The limits that its claims enforce, as pairs of task and limit name, or `None` if it does not report them."""
+    """The limits that the worker enforces, as pairs of task and limit name, or `None` if they are not reported."""
     records_starts: bool = False
-    """Whether it calls `record_starts` before the last attempt of every job."""
+    """Whether the worker calls `record_starts` before the last attempt of every job."""
     excluded: list[str] = []
-    """The queues that it leaves out although `queues` is `None`."""
+    """The queues that the worker leaves out although `queues` is `None`."""
     task_versions: dict[str, int] = {}
-    """The versions of those of its tasks that have one above 1."""
+    """The versions of the worker's tasks, where above 1."""
     fault: str | None = None
     """The `Fault` that this row reports about the running worker of the same name. `trouble` then has the error."""
     retentions: dict[str, dict[State, Micros]] = {}
-    """The retentions of those of its tasks that declare one."""
+    """The retentions that the worker's tasks declare."""
     takes_requests: bool = False
-    """Whether it can be asked to be quiet, to resume and to stop."""
+    """Whether the worker can be asked to be quiet, to resume and to stop."""
     request: str | None = None
-    """The last such request: `quiet`, `resume` or `stop`. The worker reads it with its next heartbeat."""
+    """The last request: `quiet`, `resume` or `stop`. The worker reads it with its next heartbeat."""
     quiet: bool = False
-    """Whether it has stopped claiming until it is resumed."""
+    """Whether the worker has stopped claiming until it is resumed."""
     queue_slots: dict[str, int] = {}
-    """The most slots that it gives to single queues."""
+    """The most slots that the worker gives to single queues."""
     supervisor: str | None = None
-    """The name of the supervisor that has started it and would replace it."""
+    """The name of the supervisor that has started the worker and would replace it."""
 
     @property
     def claims(self) -> bool:
-        """Whether it claims jobs from any queue."""
+        """Whether the worker claims jobs from any queue."""
         return not self.quiet and self.queues != []
 
     @property
     def stopping(self) -> bool:
-        """Whether it is shutting down, or has been asked to."""
+        """Whether the worker is shutting down, or has been asked to."""
         return self.queues == [] or self.request == WorkerRequest.STOP
 
     @property
     def pending_request(self) -> str | None:
-        """The request that it has yet to carry out."""
-        return None if self.request == (WorkerRequest.QUIET if self.quiet else WorkerRequest.RESUME) else self.request
+        """The request that the worker has yet to carry out."""
+        fulfilled = WorkerRequest.QUIET if self.quiet else WorkerRequest.RESUME
+        return None if self.request == fulfilled else self.request
 
     @property
     def will_be_quiet(self) -> bool:
-        """Whether it is quiet once it has read the last request."""
+        """Whether the worker is quiet after reading the last request."""
         return self.quiet if self.request is None else self.request == WorkerRequest.QUIET
 
     @property
     def reported_fault(self) -> str | None:
         """The `fault`, whichever release wrote the row."""
-        return self.fault or (fault_in(self.trouble) if self.crashed else None)
+        if self.fault:
+            return self.fault
+        return fault_in(self.trouble) if self.crashed else None
 
     @property
     def crashed(self) -> bool:
@@ -123,7 +126,7 @@ class WorkerRow(Struct, frozen=True):
 
     @property
     def claims_as(self) -> str:
-        """The worker id that its jobs have. A SQL store renames the row of a worker that it shuts out."""
+        """The worker id in this worker's jobs. A SQL store renames the row of a worker that it shuts out."""
         return self.id.removeprefix("outdated:")
 
     def serves(self, queue: str) -> bool:
@@ -132,10 +135,12 @@ class WorkerRow(Struct, frozen=True):
 
     def has_queue(self, queue: str) -> bool:
         """Return whether the worker serves this queue, or would if it were not quiet."""
-        return queue not in self.excluded if self.queues is None else queue in self.queues
+        if self.queues is None:
+            return queue not in self.excluded
+        return queue in self.queues
 
     def version_of(self, task: str) -> int:
-        """Return its version of a task that it knows."""
+        """Return the worker's version of a known task."""
         return self.task_versions.get(task, 1)
 
 
@@ -243,7 +248,7 @@ class Claimed(Struct, frozen=True, gc=False):
     due: Micros = 0
     key: str | None = None
     looks: int = 0
-    """How many times in a row it was released because the worker did not know its task, or had too low a version."""
+    """How many times in a row the job was released because the worker did not know its task, or had too low a version."""
     context: str | None = None
     """The context variables captured at enqueue time, as a JSON object by name."""
     created_at: Micros | None = None
@@ -253,11 +258,11 @@ class Claimed(Struct, frozen=True, gc=False):
     fair: str | None = None
     """The fairness key."""
     losses: int = 0
-    """How many of its attempts were lost with their worker, if the store counts them. See `rota.rules.retry.crashes`."""
+    """How many of the job's attempts were lost with their worker, if the store counts them. See `rota.rules.retry.crashes`."""
     version: int | None = None
     """As in `JobRow`."""
     spared: int | None = None
-    """How many failed calls and lost workers cost it no attempt. It is reset with `losses`. `None` if the store spares none."""
+    """How many failed calls and lost workers cost the job no attempt. Reset with `losses`. `None` if the store spares none."""
 
     @property
     def attempt(self) -> int:

@@ -117,9 +117,12 @@ Parents = HasId | str | Iterable[HasId | str]
 
 def given_options(arguments: Mapping[str, Any], names: Container[str]) -> dict[str, Any]:
     """Return those arguments of `using` that set one of these options, or switch it off."""
-    return {
-        name: value for name, value in arguments.items() if value is not (OMITTED if name in _OFF else None) and name in names
-    }
+    given = {}
+    for name, value in arguments.items():
+        default = OMITTED if name in _OFF else None
+        if value is not default and name in names:
+            given[name] = value
+    return given
 
 
 def without_none(**options: Any) -> dict[str, Any]:
@@ -151,7 +154,10 @@ def apply(base: Options, given: Mapping[str, Any]) -> Options:
 
 
 def _switched_off(base: Options, name: str) -> dict[str, Any]:
-    """Return the fields that `None` sets. Where it removes nothing, the options that need this one are still refused."""
+    """Return the fields of `Options` that passing `None` for this option sets.
+
+    If `key` or `replace` is off already, no field changes, so that `apply` still refuses the options that depend on them.
+    """
     if (name == "key" and not base.has_key) or (name == "replace" and not base.replace):
         return {}
     return _OFF.get(name, {})
@@ -161,7 +167,8 @@ def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
     """Return `base` with a task's `CALL_DEFAULTS`, of which `key` may be a function. Raises `ConfigError`."""
     given = {name: declared.get(name) for name in CALL_DEFAULTS}
     if callable(given["key"]):
-        base, given["key"] = structs.replace(base, computes_key=True), None
+        base = structs.replace(base, computes_key=True)
+        given["key"] = None
     elif isinstance(key := given["key"], str) and "}" in key.partition("{")[2]:
         raise ConfigError(
             f"key={brief(key)} is no template, so all jobs of the task would share it: pass a function of the task's "
@@ -235,8 +242,11 @@ def _metadata(given: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 
 def _key_for(until: Duration) -> Micros | None:
-    if until in ("finished", "started", "forever"):
-        return NEVER if until == "forever" else None
+    """Return how long a key lasts from the first enqueue, or `None` if the job's start or end frees the key."""
+    if until in ("finished", "started"):
+        return None
+    if until == "forever":
+        return NEVER
     try:
         return to_duration(until, "key_until") or None
     except ConfigError:
@@ -249,7 +259,9 @@ def _dependencies(base: Options, after: Parents | None, when: str | None) -> dic
     if when not in (None, "succeeded", "ended"):
         raise ConfigError(f"when={brief(when)}: pass 'succeeded' (the default) or 'ended'")
     if after is not None:
-        ids = [_parent_id(job) for job in ([after] if isinstance(after, str) or not isinstance(after, Iterable) else after)]
+        if isinstance(after, str) or not isinstance(after, Iterable):
+            after = [after]
+        ids = [_parent_id(job) for job in after]
     elif base.after is not None:
         ids = [link.parent for link in base.after]
     else:
@@ -260,7 +272,8 @@ def _dependencies(base: Options, after: Parents | None, when: str | None) -> dic
 
 def _parent_id(job: object) -> str:
     id = getattr(job, "id", job)
-    id = str(id) if isinstance(id, UUID) else id
+    if isinstance(id, UUID):
+        id = str(id)
     if not isinstance(id, str) or not is_id(id):
         raise ConfigError(f"after={brief(job)}: pass the jobs that `enqueue` returned, or their ids")
     return id
@@ -338,8 +351,11 @@ def explicit_options(before: frozenset[str], requested: Mapping[str, object]) ->
     if "delay" in new and requested["delay"] is None:
         new.remove("delay")
         before -= {"delay"}
-    replaced = {"run_at" if name == "delay" else "delay" for name in new & {"delay", "run_at"}}
-    return (before - replaced) | new
+    if "delay" in new:
+        before -= {"run_at"}
+    if "run_at" in new:
+        before -= {"delay"}
+    return before | new
 
 
 EDIT_FINISHED = "pause its queue, retry the job, edit it and resume the queue; without the pause, it may start unedited"

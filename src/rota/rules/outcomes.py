@@ -36,7 +36,7 @@ class Interrupted(Struct, frozen=True):
 
     reason: str
     started: bool = True
-    """Whether its task function was called. If not, the job keeps its position in the queue."""
+    """Whether the task function was called. If not, the job keeps its position in the queue."""
 
 
 End = Raised | Stopped | Interrupted
@@ -110,11 +110,15 @@ def is_retained(outcome: Outcome, kept: frozenset[State]) -> bool:
 
 def requested_wait(retry: Retry, attempt: int, policy: RetryPolicy, draw: float) -> Micros:
     """Return the delay after a `Retry`: its own, or else the policy's, or else the default one."""
+    if retry.wait is not None:
+        return retry.wait
     try:
-        wait = policy.wait(attempt, retry, draw) if retry.wait is None else retry.wait
+        wait = policy.wait(attempt, retry, draw)
     except BadWait as bad:
         wait = bad.fallback
-    return (DEFAULT.wait(attempt, retry, draw) or 0) if wait is None else wait
+    if wait is None:
+        return DEFAULT.wait(attempt, retry, draw) or 0
+    return wait
 
 
 def unmatched_limit(requested: bool | str, task: str, limits: Sequence[Declared]) -> str:
@@ -130,7 +134,9 @@ def _with_cooldown(retry: Retry, wait: Micros, failure: Failure, job: Claimed, l
         message = f"{failure.message} ({unmatched_limit(retry.limit, job.task, limits)})"
         failure = Failure(failure.type, message, failure.trace)
     cooldown = Cooldown(names, wait) if names else None
-    return Failed(failure, cooldown) if job.attempt >= job.max_attempts else Again(failure, wait, cooldown)
+    if job.attempt >= job.max_attempts:
+        return Failed(failure, cooldown)
+    return Again(failure, wait, cooldown)
 
 
 def _by_policy(error: BaseException, failure: Failure, job: Claimed, policy: RetryPolicy, draw: float) -> Outcome:

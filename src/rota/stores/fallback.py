@@ -106,12 +106,11 @@ _NEEDS = {
 
 
 def refusal(store: Store, feature: str, remedy: str = "") -> NotSupported | None:
-    """Return the error for one of `_NEEDS` if the store lacks it. `remedy` says how to do without it."""
+    """Return the error for one of `_NEEDS` if the store lacks that feature. `remedy` says how to do without."""
     if implements(store, _NEEDS[feature]):
         return None
-    return NotSupported(
-        f"the store {store.url} does not support {feature}: {remedy and f'{remedy}, or '}use SQLite, Postgres or Redis"
-    )
+    alternative = f"{remedy}, or " if remedy else ""
+    return NotSupported(f"the store {store.url} does not support {feature}: {alternative}use SQLite, Postgres or Redis")
 
 
 def extended(store: Store, needs: str | None = None) -> ExtendedStore:
@@ -126,9 +125,12 @@ def extended(store: Store, needs: str | None = None) -> ExtendedStore:
 
 def implements(store: object, method: str) -> bool:
     """Return whether the store itself, not its wrapper, has this method and all others of the same `Feature`."""
-    store = store._store if isinstance(store, _Wrapper) else store
+    if isinstance(store, _Wrapper):
+        store = store._store
     feature = _FEATURE_OF.get(method)
-    return callable(getattr(store, method, None)) if feature is None else supports(store, feature)
+    if feature is None:
+        return callable(getattr(store, method, None))
+    return supports(store, feature)
 
 
 def check_options(store: Store, job: NewJob) -> None:
@@ -242,8 +244,10 @@ class _Replacements:
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
         states = WAITING if retrying else (State.FAILED,)
         pages = [self._store.find(Filter(states, queue, task), each) for task in tasks]
-        jobs = [job for rows in pages for job in (self._retrying(rows) if retrying else self._failed(rows))]
-        return Partial(jobs) if retrying and any(len(rows) == each for rows in pages) else jobs
+        if not retrying:
+            return [job for rows in pages for job in self._failed(rows)]
+        jobs = [job for rows in pages for job in self._retrying(rows)]
+        return Partial(jobs) if any(len(rows) == each for rows in pages) else jobs
 
     def blocking_halted(self, limit: int) -> list[str]:
         return [row.id for row in self._store.latest(State.FAILED, _MAX_EXAMINED) if row.halted][:limit]

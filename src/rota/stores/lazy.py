@@ -43,7 +43,8 @@ class LazyStore:
 
     @url.setter
     def url(self, url: str) -> None:
-        self._url, self._accident = normalize_url(url), None
+        self._url = normalize_url(url)
+        self._accident = None
 
     @property
     def absolute_url(self) -> str:
@@ -60,7 +61,9 @@ class LazyStore:
 
     def open(self) -> Store:
         """Return the store, opening it if necessary."""
-        return self._store if self._store is not None else self._open(eagerly=True)
+        if self._store is not None:
+            return self._store
+        return self._open(eagerly=True)
 
     def _open(self, *, eagerly: bool) -> Store:
         if self._store is None:

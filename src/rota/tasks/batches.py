@@ -81,10 +81,10 @@ class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):
         own = None if by is None else batch_key(by, self.name, arguments)
         return [own, *(partition.key for partition in partitions_of(self.limits, arguments))]
 
-    def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
+    def _with_derived_fields(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
         if job.sequence is not None:
             raise ConfigError(f"the items of {self.name} run together, not one after another: omit `sequence`")
-        job = super()._completed(job, args, kwargs, options)
+        job = super()._with_derived_fields(job, args, kwargs, options)
         [item] = [*args, *kwargs.values()]
         if isinstance(item, Output) and self.batching.by is not None:
             raise ArgumentsError(f"{self.name}: an item cannot be a job's output, because `by` reads it: pass a value")

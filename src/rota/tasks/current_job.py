@@ -36,7 +36,7 @@ _MAX_NOTE_LENGTH = 500
 _current: ContextVar[CurrentJob] = ContextVar("rota_job")
 
 THREADS_INHERIT = bool(getattr(sys.flags, "thread_inherit_context", False))
-"""Whether a new thread gets a copy of its creator's context, as on free-threaded Python. A pool's thread then keeps it."""
+"""Whether a new thread gets a copy of its creator's context, as on free-threaded Python. A pool's thread keeps the copy."""
 INHERITANCE_REMEDY = (
     "submit a job's work to a shared pool with contextvars.copy_context().run, and start Python with "
     "PYTHON_THREAD_INHERIT_CONTEXT=0"
@@ -154,7 +154,9 @@ class CurrentJob(StepMethods):
     def step_attempt(self) -> int:
         """The attempt number of the running step, if `using` has given it attempts of its own, and otherwise `attempt`."""
         steps = getattr(self._attempt, "step_run", None)
-        return (None if steps is None else steps.step_attempt()) or self.attempt
+        if steps is None:
+            return self.attempt
+        return steps.step_attempt() or self.attempt
 
     @property
     def max_attempts(self) -> int:
@@ -185,7 +187,11 @@ class CurrentJob(StepMethods):
     @property
     def scheduled_at(self) -> datetime | None:
         """For a periodic job, the time of its scheduled run, which is the same in every attempt. Otherwise `None`."""
-        return None if (run := SCHEDULE.read(self._claimed.context)) is None else to_datetime(run[1])
+        run = SCHEDULE.read(self._claimed.context)
+        if run is None:
+            return None
+        _, at = run
+        return to_datetime(at)
 
     @property
     def started_at(self) -> datetime:
@@ -213,7 +219,9 @@ class CurrentJob(StepMethods):
     def batch(self) -> list[CurrentJob]:
         """In a batch's function, the job of each item, in the order of its list. Anywhere else, only this job."""
         call = self._call
-        return [self] if call is None or not call.passed else [CurrentJob(item.job, self._attempt) for item in call.passed]
+        if call is None or not call.passed:
+            return [self]
+        return [CurrentJob(item.job, self._attempt) for item in call.passed]
 
     @property
     def should_stop(self) -> bool:
@@ -235,7 +243,8 @@ class CurrentJob(StepMethods):
             raise TypeError(
                 f"progress(note={brief(note)}): the note is text for people, so pass a string, such as json.dumps(…)"
             )
-        for number in (done, *(() if total is None else (total,))):
+        numbers = (done,) if total is None else (done, total)
+        for number in numbers:
             if isinstance(number, bool) or not isinstance(number, int | float) or not abs(number) <= _MAX_PROGRESS:
                 raise ValueError(f"progress({done!r}, {total!r}): done and total must be finite numbers")
         report = {"done": done, "total": total, "note": clean(note, _MAX_NOTE_LENGTH), "at": machine_now()}
@@ -325,16 +334,19 @@ def current_job() -> CurrentJob:
 
 def running_job() -> CurrentJob | None:
     """Return the job that is running in this thread or coroutine, or `None` outside a job."""
-    return None if THREADS_INHERIT and finished_job() else _current.get(None)
+    if THREADS_INHERIT and finished_job():
+        return None
+    return _current.get(None)
 
 
 def finished_job() -> CurrentJob | None:
     """Return the job whose context this thread has inherited, if its task function has returned."""
-    return job if hasattr(job := _current.get(None), "_has_returned") else None
+    job = _current.get(None)
+    return job if hasattr(job, "_has_returned") else None
 
 
 def leave(attempt: object) -> None:
-    """Note that the attempt's task function has returned, if `THREADS_INHERIT`. Call it in the job's context."""
+    """Note that the attempt's task function has returned, if `THREADS_INHERIT`. Call this in the job's context."""
     if (job := _current.get(None)) is not None and job._attempt is attempt:
         job._has_returned = True
 

@@ -70,9 +70,8 @@ class Event(Struct, frozen=True):
             case EventKind.FAILED | EventKind.AGAIN:
                 return f"failed {self.task} on attempt {self.attempt}: {self.reason}"
             case EventKind.SNOOZED if self.reason is not None:
-                return (
-                    f"suspended {self.task}{f' for {format_seconds(self.wait / SECOND)}' if self.wait else ''}: {self.reason}"
-                )
+                duration = f" for {format_seconds(self.wait / SECOND)}" if self.wait else ""
+                return f"suspended {self.task}{duration}: {self.reason}"
             case EventKind.SNOOZED:
                 return f"snoozed {self.task} for {format_seconds((self.wait or 0) / SECOND)}"
             case EventKind.RELEASED:
@@ -89,7 +88,7 @@ class Event(Struct, frozen=True):
 
 def ended(job: Claimed, end: Completion) -> Event:
     """Return the event for an attempt that ended."""
-    kind, wait, reason = _parts(end.outcome)
+    kind, wait, reason = _kind_wait_and_reason(end.outcome)
     return Event(kind, job.id, job.task, job.queue, job.attempt, job.max_attempts, end.took, wait, reason)
 
 
@@ -113,7 +112,7 @@ def log_event(events: Iterable[Event]) -> None:
 
 
 def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord:
-    """Cheaper than `Logger.log`, which searches the stack for its caller."""
+    """Build the event's log record. This is cheaper than `Logger.log`, which searches the stack for its caller."""
     record = log.makeRecord(log.name, level, __file__, 0, "%s", (event,), exc_info, "log_event")
     record.rota = event
     return record
@@ -122,14 +121,16 @@ def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord
 def log_failed_attempt(event: Event, failure: Failure, error: BaseException | None) -> None:
     """Log the event of a failed attempt, with its exception as `exc_info` and its stored traceback as `exc_text`.
 
-    Formatters print `exc_text` if it is set. It is bounded in size, and does not run the exception's own code again.
+    Formatters print `exc_text` if it is set. That text is bounded in size, and does not run the exception's own code again.
     """
     level = _LEVELS[event.kind]
     if not log.isEnabledFor(level):
         return
     requested = event.kind is EventKind.AGAIN and failure.type == "rota.signals.Retry"
     shown = bool(failure.trace) and not requested
-    exc_info = (type(error), error, task_traceback(error)) if shown and error is not None else None
+    exc_info = None
+    if shown and error is not None:
+        exc_info = (type(error), error, task_traceback(error))
     record = _record(level, event, exc_info)
     record.error_type = failure.type
     record.exc_text = failure.trace if shown else None
@@ -162,7 +163,7 @@ _LEVELS = {
 }
 
 
-def _parts(outcome: Outcome) -> tuple[EventKind, Micros | None, str | None]:
+def _kind_wait_and_reason(outcome: Outcome) -> tuple[EventKind, Micros | None, str | None]:
     match outcome:
         case Succeeded():
             return EventKind.SUCCEEDED, None, None

@@ -40,7 +40,7 @@ R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
 
 _EARLY_POLL = 0.02
-"""Polls at shorter intervals happen even if the store watches the job: it may miss an end that was being committed."""
+"""Polls at shorter intervals happen even if the store watches the job: a new watch may miss a commit in progress."""
 
 
 class JobClient(Protocol):
@@ -241,12 +241,15 @@ class Job(Generic[R_co]):
         return job
 
     def _wait_until_final(self, intervals: Iterator[tuple[float, bool]]) -> Self:
-        if not self._reload(committed=True).row.state.final:  # a wait for the caller's own commit would never end
-            with self._client.waiter(self.id) as waiter:
-                for interval, must_poll in intervals:
-                    if (waiter.sleep(interval) or must_poll) and self.refresh().row.state.final:
-                        break
-                    self._client.check_may_block(self.id)
+        self._reload(committed=True)  # a wait for the caller's own commit would never end
+        if self.row.state.final:
+            return self
+        with self._client.waiter(self.id) as waiter:
+            for interval, must_poll in intervals:
+                notified = waiter.sleep(interval)
+                if (notified or must_poll) and self.refresh().row.state.final:
+                    break
+                self._client.check_may_block(self.id)
         return self
 
     async def await_(self, timeout: float | timedelta | str | None = None) -> Self:
@@ -258,15 +261,19 @@ class Job(Generic[R_co]):
         return job
 
     def _successor(self) -> Self | None:
+        """Return the job of the later debounced call that has superseded this job, if any."""
         id = self.row.superseded_by
         return None if id is None else type(self)(self._client, id)
 
     async def _await_until_final(self, intervals: Iterator[tuple[float, bool]]) -> Self:
-        if not (await self._client.in_thread(lambda: self._reload(committed=True))).row.state.final:
-            with self._client.waiter(self.id) as waiter:
-                for interval, must_poll in intervals:
-                    if (await waiter.asleep(interval) or must_poll) and (await self.arefresh()).row.state.final:
-                        break
+        await self._client.in_thread(lambda: self._reload(committed=True))
+        if self.row.state.final:
+            return self
+        with self._client.waiter(self.id) as waiter:
+            for interval, must_poll in intervals:
+                notified = await waiter.asleep(interval)
+                if (notified or must_poll) and (await self.arefresh()).row.state.final:
+                    break
         return self
 
     def result(self) -> R_co:
@@ -275,11 +282,13 @@ class Job(Generic[R_co]):
         Raises:
 
         - `JobFailed`, with the reason, if the job failed or was cancelled.
-        - `ResultNotKept` if it succeeded, but the task lacks `keep_result=True` or the value could not be stored.
-        - `WaitTimeout` if it has not finished.
+        - `ResultNotKept` if the job succeeded, but the task lacks `keep_result=True` or the value could not be stored.
+        - `WaitTimeout` if the job has not finished.
         - `ResultError` if the stored value does not match the declared type.
         """
-        row = self.row if self._row is not None and self._row.state.final else self.refresh().row
+        if self._row is None or not self._row.state.final:
+            self.refresh()
+        row = self.row
         while row.superseded_by is not None:
             row = Job[R_co](self._client, row.superseded_by).row
         if not row.state.final:
@@ -303,7 +312,7 @@ class Job(Generic[R_co]):
     def logs(self, attempt: int | None = None) -> list[LogLine]:
         """Return what the job has logged and printed, oldest first, or only the lines of one attempt.
 
-        Its app or task needs `job_logs`. A running job's lines are up to three seconds behind. Raises `JobNotFound`.
+        The app or the task needs `job_logs`. A running job's lines are up to three seconds behind. Raises `JobNotFound`.
 
         >>> from rota import Rota
         >>> app = Rota("memory://", job_logs="all")
@@ -332,7 +341,7 @@ class Job(Generic[R_co]):
         return await self._client.in_thread(self.steps)
 
     def signal(self, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False) -> bool:
-        """Send the value that the job's `receive(name)` returns. It is kept if the job does not wait for it yet.
+        """Send the value that the job's `receive(name)` returns. The value is kept if the job is not waiting yet.
 
         Returns false if another signal of this name came first, or the wait has timed out and no other has begun. Such a late
         signal is still received if the task waits for it again. With `connection`, or inside `app.within`, the signal is part
@@ -487,7 +496,7 @@ class Job(Generic[R_co]):
     def stack(self, timeout: float | timedelta | str = 10) -> str:
         """Ask the job's worker where the task function is now, and return its calls as in a traceback, without variables.
 
-        It takes about a second. Raises `MoveRefused` unless the job is running, and `WaitTimeout` if no reply comes in time.
+        The call takes about a second. Raises `MoveRefused` unless the job is running, and `WaitTimeout` after `timeout`.
         """
         return self._client.stack(self.id, to_duration(timeout, "timeout") / SECOND)
 
@@ -518,8 +527,8 @@ class Job(Generic[R_co]):
         step and those saved after it, with their errors, signals and stream items, so they all run again. Add `keep_signals` if
         those signals will not be sent again: the job then receives them a second time.
 
-        Raises `MoveRefused` if it is running, if another unfinished job has its unique key, or if a later debounced call has
-        newer arguments. Raises `ConfigError` if it has not saved `from_step`.
+        Raises `MoveRefused` if the job is running, another unfinished job has its unique key, or a later debounced call has
+        newer arguments. Raises `ConfigError` if the job has not saved `from_step`.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")
@@ -621,7 +630,8 @@ class Job(Generic[R_co]):
         """
         seconds = math.inf if timeout is None else to_duration(timeout, "timeout") / SECOND
         end = monotonic() + seconds
-        attempt = None if (caller := running_job()) is None else attempt_of(caller)
+        caller = running_job()
+        attempt = None if caller is None else attempt_of(caller)
 
         def intervals() -> Iterator[tuple[float, bool]]:
             interval = 0.005
@@ -666,7 +676,10 @@ def in_transaction(jobs: list[Job[Any]]) -> list[Job[Any]]:
 
 def adopt(handle: Job[Any], stored: Job[Any]) -> None:
     """Point a handle that was returned before its insert at the job that the insert returned."""
-    handle._client, handle._row, handle.id, handle.existed = stored._client, stored._row, stored.id, stored.existed
+    handle._client = stored._client
+    handle._row = stored._row
+    handle.id = stored.id
+    handle.existed = stored.existed
     handle._in_transaction = getattr(stored, "_in_transaction", False)
 
 

@@ -273,11 +273,15 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Store a job durably and return it. Raises `ArgumentsError` if the arguments are invalid or cannot be serialized."""
-        return of_task(self._task.name, self._task.client.enqueue([self._new_job(args, kwargs)], self._connection))[0]
+        task = self._task
+        jobs = task.client.enqueue([self._new_job(args, kwargs)], self._connection)
+        return of_task(task.name, jobs)[0]
 
     async def aenqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Async version of `enqueue`. Concurrent calls share one transaction."""
-        return of_task(self._task.name, [await self._task.client.aenqueue(self._new_job(args, kwargs), self._connection)])[0]
+        task = self._task
+        job = await task.client.aenqueue(self._new_job(args, kwargs), self._connection)
+        return of_task(task.name, [job])[0]
 
     def enqueue_many(self, calls: Calls) -> list[Job[R]]:
         """Store one job for each tuple or dict of arguments, atomically and in as few round trips as the store allows.
@@ -323,7 +327,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         Ada says bye
         >>> app.close()
         """
-        return self._task.client.post_to_key(self._started_job(args, kwargs), (name, value, id), id_until, self._connection)
+        return self._task.client.post_to_key(self._job_for_post(args, kwargs), (name, value, id), id_until, self._connection)
 
     async def apost(
         self,
@@ -336,7 +340,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         id_until: float | timedelta | str = ID_UNTIL,
     ) -> Job[R] | None:
         """Async version of `post`."""
-        job = self._started_job(args, kwargs)
+        job = self._job_for_post(args, kwargs)
         return await self._task.client.apost_to_key(job, (name, value, id), id_until, self._connection)
 
     @overload
@@ -458,14 +462,15 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         task = self._task
         if self._connection is not None:
             raise ConfigError(f"workers enqueue {task.name} on its schedule: omit connection, or use save_schedule")
-        job, defaults = self._template(args, kwargs, with_context=False), task._app_defaults
+        job = self._template(args, kwargs, with_context=False)
+        defaults = task._app_defaults
 
         def job_for(client: Enqueuer) -> NewJob:
             if client.app._task_defaults is defaults:
                 return job
             other = self._source._copy_for(client)
             options = undelayed(self._options_for(other))
-            return other._completed(new_job("", job.task, job.args, None, options), args, kwargs, options)
+            return other._with_derived_fields(new_job("", job.task, job.args, None, options), args, kwargs, options)
 
         task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
         if is_run_time(sys._getframe(1), task.client.app._lazy_store.is_open):
@@ -511,15 +516,15 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             if any(name in kwargs and not task.signature.has_parameter(name) for name in ("zone", "timezone", "tz")):
                 error.args = (f"{error}. To set the schedule's time zone, pass Cron(expression, zone=…) as the first argument",)
             raise
-        job = new_job(
-            "", task.name, text, task.client.capture_context(text) if with_context else None, undelayed(self._options)
-        )
-        return task._completed(job, args, kwargs, self._options)
+        context = task.client.capture_context(text) if with_context else None
+        job = new_job("", task.name, text, context, undelayed(self._options))
+        return task._with_derived_fields(job, args, kwargs, self._options)
 
     def _map(self, iterables: Sequence[Any], **settings: Any) -> mapping.Map:
         return mapping.Map(self._task, self._options, self._connection, self._new_job, iterables, **settings)
 
-    def _started_job(self, args: Sequence[Any], kwargs: Mapping[str, Any] | None) -> NewJob:
+    def _job_for_post(self, args: Sequence[Any], kwargs: Mapping[str, Any] | None) -> NewJob:
+        """Return the job that `post` enqueues if no unfinished job has the key."""
         if self._task.batching is not None:
             raise ConfigError(f"{self._task.name} is a batch, which cannot receive messages: enqueue an item instead")
         return self._new_job(*call_of(args, kwargs))
@@ -529,6 +534,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         return each_call(calls, lambda args: self._new_job(args, {}), lambda row: rows().for_row(row))
 
     def _new_job(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NewJob:
+        """Encode one call as a job to insert. Raises `ArgumentsError` for invalid arguments."""
         task = self._task
         if task.is_method:
             task._check_not_method(args)
@@ -538,15 +544,23 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             failure = error
         else:
             new = new_job(new_id(), task.name, text, task.client.capture_context(text), self._options)
-            is_complete = task.fair is None and task.unique_key is None and task._recorder is None and task.batching is None
-            return new if is_complete else task._completed(new, args, kwargs, self._options)
+            if task.fair is None and task.unique_key is None and task._recorder is None and task.batching is None:
+                return new
+            return task._with_derived_fields(new, args, kwargs, self._options)
+        # Encoding also fails for a valid call that has another job's `output` as an argument.
         is_item = task.batching is not None
         if job := job_with_outputs(task.client, task.name, (args, kwargs), self._options, task.signature, task.limits, is_item):
-            return task._completed(job, args, kwargs, self._options)
-        options = inspect.signature(self.using).parameters
-        if name := next((name for name in kwargs if name in options and not task.signature.has_parameter(name)), None):
-            failure.args = (f"{failure}. If {name} is meant as an option of the job, write task.using({name}=…).enqueue(…)",)
+            return task._with_derived_fields(job, args, kwargs, self._options)
+        self._hint_at_using(failure, kwargs)
         raise failure
+
+    def _hint_at_using(self, error: TypeError, kwargs: dict[str, Any]) -> None:
+        """Extend the error's message if an unknown keyword argument is an option of `using`."""
+        options = inspect.signature(self.using).parameters
+        for name in kwargs:
+            if name in options and not self._task.signature.has_parameter(name):
+                error.args = (f"{error}. If {name} is meant as an option of the job, write task.using({name}=…).enqueue(…)",)
+                return
 
 
 class Task(BoundTask[P, R], Generic[P, R, C_co]):
@@ -558,9 +572,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     batching: Batching | None = None
     """Set for a task that `Rota.batch` has declared."""
     _warning: str | None = None
-    """A likely mistake in its options, which the app logs once."""
+    """A likely mistake in the task's options, which the app logs once."""
     _remake: Callable[[Any], Task[..., Any, Any]] | None = None
-    """For a blueprint's task, declares it again with the defaults of an app."""
+    """Declares a blueprint's task again with the defaults of an app."""
     _app_defaults: object = None
     """The defaults that `_remake` was last applied with."""
 
@@ -591,7 +605,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.preferred_client: Callable[[], Enqueuer | None] | None = None
         """For a blueprint's task, returns the client of the running job's or test's app, if that includes the blueprint."""
         self.declared_on = desk
-        """Receives its hooks and schedules. For a blueprint's task, `client` changes to that of the including app."""
+        """Receives the task's hooks and schedules. For a blueprint's task, `client` changes to that of the including app."""
         self.origin = current_origin()
         self.hooks = desk.hooks
         self.function = function
@@ -607,13 +621,13 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         self.job_logs: LogMode | None = job_logs
         self.version = version
         self.retention: dict[State, Micros] = dict(retention or {})
-        """How long its finished jobs are kept, in the states for which it sets a retention."""
+        """How long finished jobs are kept, in the states for which the task sets a retention."""
         self.is_coroutine = is_coroutine
         self.limits = limits
         self.fair = fair
         self.unique_key = unique_key
         self.on_loop = is_coroutine and not isolated
-        """Whether its jobs run on a worker's event loop."""
+        """Whether the task's jobs run on a worker's event loop."""
         called = as_called(function)
         self.signature = Signature(called, keep_result)
         self._recorder: CallRecorder | None = called if isinstance(called, Decorated) else None
@@ -641,7 +655,9 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     @property
     def client(self) -> Enqueuer:
         """Receives the task's enqueues."""
-        return self._client if self.preferred_client is None else self.preferred_client() or self._client
+        if self.preferred_client is None:
+            return self._client
+        return self.preferred_client() or self._client
 
     @client.setter
     def client(self, client: Enqueuer) -> None:
@@ -649,25 +665,25 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     @property
     def kept(self) -> frozenset[State]:
-        """The final states in which its jobs are not deleted immediately."""
+        """The final states in which the task's jobs are not deleted immediately."""
         settings = self._client.app._settings
         return settings.kept_with(self.retention) if self.retention else settings.kept
 
     @property
     def failed_retention(self) -> Micros:
-        """The time for which its failed jobs are kept. `NEVER` if they are kept forever."""
+        """The time for which the task's failed jobs are kept. `NEVER` means forever."""
         return (self._client.app._settings.ages | self.retention).get(State.FAILED, NEVER)
 
     @property
     def shortest_retention(self) -> Micros:
-        """The least time for which one of its jobs is kept once it has finished. `NEVER` if all are kept forever."""
+        """The least time for which a finished job of this task is kept. `NEVER` means forever."""
         return min((self._client.app._settings.ages | self.retention).values(), default=NEVER)
 
     @property
     def strict_steps(self) -> StrictSteps:
         """Which departures from the saved steps fail a job: the task's option, or else its app's."""
         level = self._strict_steps or self._client.app._settings.strict_steps
-        return level != "off" and level
+        return False if level == "off" else level
 
     @strict_steps.setter
     def strict_steps(self, level: StrictSteps) -> None:
@@ -697,12 +713,16 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         return copy
 
     def _for_receiving_app(self) -> Self:
+        """Return a blueprint's task with the defaults of the app that would receive a job now."""
         client = self.client
-        return self if client.app._task_defaults is self._app_defaults else self._copy_for(client)
+        if client.app._task_defaults is self._app_defaults:
+            return self
+        return self._copy_for(client)
 
-    def _completed(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
-        """Add what the task derives from a call."""
-        job = job if self._recorder is None else self._recorder.recorded(job, args)
+    def _with_derived_fields(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
+        """Return the job with what the task derives from a call: a record of positional arguments, and the computed keys."""
+        if self._recorder is not None:
+            job = self._recorder.recorded(job, args)
         if self.unique_key is not None and options.computes_key:
             job = self.unique_key.add_to(job, args, kwargs)
         if self.fair is not None and options.computes_fair:
@@ -783,7 +803,12 @@ def each_call(
                 f"call {number} is {brief(args)}: pass a tuple of arguments for each call, for example (42,), or a dict"
             )
         try:
-            yield new(args) if type(args) is tuple else for_row(args) if isinstance(args, Mapping) else new(tuple(args))
+            if type(args) is tuple:
+                yield new(args)
+            elif isinstance(args, Mapping):
+                yield for_row(args)
+            else:
+                yield new(tuple(args))
         except ArgumentsError as error:
             raise type(error)(f"call {number}: {error}") from error.__cause__
 
@@ -808,16 +833,15 @@ def declarations(tasks: Iterable[Task[..., Any, Any]]) -> list[TaskRow]:
     return [
         TaskRow(
             task.name,
-            own.queue,
-            own.priority,
-            own.max_attempts,
-            own.expires,
+            task.options.queue,
+            task.options.priority,
+            task.options.max_attempts,
+            task.options.expires,
             task.at_most_once,
             task.retention,
-            call_fields(own),
+            call_fields(task.options),
         )
         for task in tasks
-        for own in [task.options]
     ]
 
 

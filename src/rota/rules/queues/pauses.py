@@ -64,9 +64,13 @@ def describe_pause(name: str) -> str:
     """Return what a pause applies to, for messages."""
     if name == ALL_QUEUES:
         return "every queue"
-    return f"queue {name!r}" if (task := paused_task(name)) is None else f"task {task!r}"
+    if (task := paused_task(name)) is not None:
+        return f"task {task!r}"
+    return f"queue {name!r}"
 
 
 def resume_command(name: str) -> str:
-    task, queue = paused_task(name), EVERY if name == ALL_QUEUES else name
-    return f"rota queues resume {quote(queue)}" if task is None else f"rota tasks resume {quote(task)}"
+    if (task := paused_task(name)) is not None:
+        return f"rota tasks resume {quote(task)}"
+    queue = EVERY if name == ALL_QUEUES else name
+    return f"rota queues resume {quote(queue)}"

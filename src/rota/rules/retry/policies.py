@@ -100,7 +100,8 @@ class Waits:
         check_jitter("Waits", self.jitter)
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
-        return jittered(in_seconds(self.seconds[min(max(1, attempt), len(self.seconds)) - 1]), self.jitter, dice)
+        index = min(max(1, attempt), len(self.seconds)) - 1
+        return jittered(in_seconds(self.seconds[index]), self.jitter, dice)
 
 
 @dataclass(frozen=True)
@@ -174,9 +175,9 @@ class FunctionPolicy:
 
 
 def policy_of(given: object) -> RetryPolicy:
-    """The policy meant by what is given as `retry=`.
+    """Return the policy for a value of `retry=`.
 
-    A policy, a duration, a list of them, a dict by class of exceptions, a function of
+    The value is a policy, a duration, a list of durations, a dict by exception class, a function of
     `(attempt, error)`, `None` or `False` for no retries, `True` for the default. Raises `ConfigError` for anything else.
 
     >>> policy_of([1, 5, 30])

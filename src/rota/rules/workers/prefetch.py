@@ -17,7 +17,7 @@ from rota.model import JobRow, State
 _ROUND_TRIPS = 4
 """A worker prefetches as many jobs as it finishes during this many claims, so a job waits about that long for a slot."""
 _MIN_SECONDS, _MAX_SECONDS = 0.02, 0.2
-"""The bounds of that time."""
+"""The bounds of the time that `_ROUND_TRIPS` claims are assumed to take."""
 MAX_PREFETCH = 1_000
 MAX_PREFETCH_SIZE = 16 * 1024 * 1024
 """The approximate maximum of prefetched arguments, in characters, so that large jobs cannot fill a worker's memory."""
@@ -56,7 +56,9 @@ class Prefetch(Struct, frozen=True):
         0.08
         """
         wanted = min(max(_ROUND_TRIPS * took, _MIN_SECONDS), _MAX_SECONDS)
-        return self if wanted == self.seconds else replace(self, seconds=(3 * self.seconds + wanted) / 4)
+        if wanted == self.seconds:
+            return self
+        return replace(self, seconds=(3 * self.seconds + wanted) / 4)
 
     def after(self, ended: int, seconds: float) -> Prefetch:
         """Return the estimate after `ended` jobs finished in `seconds`.
@@ -65,7 +67,9 @@ class Prefetch(Struct, frozen=True):
         """
         if seconds <= 0:
             return self
-        rate = (self.rate + ended / seconds) / 2 if self.rate else ended / seconds
+        rate = ended / seconds
+        if self.rate:
+            rate = (self.rate + rate) / 2
         extra = min(int(rate * self.seconds), MAX_PREFETCH)
         return replace(self, rate=rate, target=min(self.slots + extra, max(self.target, self.slots) * 8))
 
@@ -82,7 +86,9 @@ class Prefetch(Struct, frozen=True):
         flight.
         """
         slots, size = self.slots, self.payload_size
-        extra = (self.target if maximum is None or self.target < maximum else maximum) - slots
+        extra = self.target - slots
+        if maximum is not None and maximum < self.target:
+            extra = maximum - slots
         if extra * size > MAX_PREFETCH_SIZE:
             extra = int(MAX_PREFETCH_SIZE / size)
         if extra * self.job_seconds > slots * self.seconds:

@@ -34,7 +34,6 @@ from rota.stores.shared import transfer_lock
 from rota.stores.shared.chunks import Peekable
 from rota.stores.shared.lifecycle import Once
 from rota.stores.sql import rows
-from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import (
@@ -42,6 +41,7 @@ from rota.stores.sql.insert import (
     add_detached,
     all_inserted,
     fits_one_statement,
+    insert_one_call,
     key_order,
     resolve_skipped,
     restore_order,

@@ -72,7 +72,9 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
         return (jobs[0] if jobs else None), jobs
     rest = iter(jobs)
     first = next(rest, None)
-    return first, rest if first is None else chain([first], rest)
+    if first is None:
+        return None, rest
+    return first, chain([first], rest)
 
 
 def has_only(*fields: str) -> Callable[[NewJob], bool]:

@@ -11,13 +11,15 @@ def has_succeeded(store: Store, worker: str, id: str, claim: int) -> bool:
     row = next(iter(store.get([id])), None)
     if not was_requeued(claim, row):
         return visible_state(worker, claim, row) is State.SUCCEEDED
+    # Only unsuccessful attempts have a record. A job that was deleted meanwhile has no records either.
     return all(attempt.claim != claim for attempt in store.attempts(id)) and bool(store.get([id]))
 
 
 def visible_state(worker: str, claim: int, row: JobRow | None) -> State | None:
     """Return the job's state if its row belongs to this attempt and is running or succeeded, else `None`."""
-    ours = row is not None and (row.worker, row.claim) == (worker, claim)
-    return row.state if ours and row is not None and row.state in (State.RUNNING, State.SUCCEEDED) else None
+    if row is None or (row.worker, row.claim) != (worker, claim):
+        return None
+    return row.state if row.state in (State.RUNNING, State.SUCCEEDED) else None
 
 
 def was_requeued(claim: int, row: JobRow | None) -> bool:

@@ -91,18 +91,24 @@ def round_trip_calls(
         calls = [("worker_exists", {"worker": worker}), *calls, *handover_calls(completions, request, request.handover, now)]
         request = None
     elif releases := rows.release_permits_calls(completions, now):
-        calls = [*calls, *releases] if request is None else [("worker_exists", {"worker": worker}), *calls, *releases]
+        calls += releases
+        if request is not None:
+            calls.insert(0, ("worker_exists", {"worker": worker}))
     if any(query == "put_back" for query, _ in calls):
         calls.append(rows.wake_call(completions, now))
     if completions:
         calls.append(("links_pending", {}))
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
-        reads = may_read and not calls and database.reads_before_locking
+        checks_first = may_read and not calls and database.reads_before_locking
         query, params = rows.claim_call(request, now, database.scans_dead_rows)
         if (terms := request.plain_only) is not None:
             query = PLAIN + query
             params = {**params, "names": list(terms.names), "limited": list(terms.tasks), "by_key": terms.by_key}
-        if not reads or database.read(*rows.has_queued_call(request)) or (terms and database.read("limits_pending", params)):
+        if (
+            not checks_first
+            or database.read(*rows.has_queued_call(request))
+            or (terms and database.read("limits_pending", params))
+        ):
             calls.append((query, params))
             if terms is not None and database.kind == "postgres":  # SQLite runs it as part of the claim
                 calls.append(("plain_claim_status", params))

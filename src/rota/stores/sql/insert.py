@@ -8,15 +8,25 @@ from itertools import chain, groupby
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
-from rota.stores.base.dialect import Steps
+from rota.stores.base.dialect import Call, Steps
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
-from rota.stores.sql.batches.items import insert_one_call
+from rota.stores.sql.batches.items import insert_item_call
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.keys import lasting
 from rota.stores.sql.keys.debounce import follow_predecessor_steps, replace_steps
+
+
+def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
+    """Return the one query that inserts a plain job or a batch's item, or `None` if the job's options need more queries.
+
+    The query returns a row if the job was added. `callers` is true in the caller's transaction.
+    """
+    if not has_options(job):
+        return "insert_one", rows.job_params(job, now)
+    return insert_item_call(job, now, callers=callers)
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:
@@ -72,7 +82,10 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
     if any(job.request for job in first):
         raise NotSupported("a request with an Idempotency-Key cannot join your transaction: serve the API outside of it")
     if second is None and len(first) == 1 and (call := insert_one_call(first[0], now, callers=True)):
-        return all_inserted(first) if (yield call) else (yield from resolve_skipped_steps(first, now, lock=True))
+        added = yield call
+        if added:
+            return all_inserted(first)
+        return (yield from resolve_skipped_steps(first, now, lock=True))
     linker = Linker(now)
     if second is None and not any(map(is_linked, first)):
         inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now)
@@ -94,9 +107,14 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
 def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
     if len(jobs) == 1 and not has_options(jobs[0]):
         added = yield "insert_one", rows.job_params(jobs[0], now)
-        return [Inserted(jobs[0].id)] if added else (yield from resolve_skipped_steps(jobs, now, lock=True))
+        if added:
+            return [Inserted(jobs[0].id)]
+        return (yield from resolve_skipped_steps(jobs, now, lock=True))
+    if not jobs:
+        return []
     ordered = sorted(jobs, key=key_order)
-    return restore_order(jobs, ordered, (yield from _add_with_options(ordered, now, lock=True))) if jobs else []
+    results = yield from _add_with_options(ordered, now, lock=True)
+    return restore_order(jobs, ordered, results)
 
 
 def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool) -> Steps[list[Inserted]]:

@@ -11,7 +11,7 @@ from rota.stores.sql.steps import save
 
 
 class SqlReader:
-    """`suffix` selects the form of the queries: none, `queries.PREVIEW` or, only for `get`, `queries.DETAIL`."""
+    """Reads jobs and links. `suffix` selects the queries: none, `queries.PREVIEW` or, only for `get`, `queries.DETAIL`."""
 
     def __init__(self, database: Database, suffix: str = "") -> None:
         self._database = database
@@ -21,7 +21,12 @@ class SqlReader:
         return [rows.listed_job(row) for row in self._database.read("get" + self._suffix, {"ids": list(ids)})]
 
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
-        query = "find_key" if which.key is not None else "find_failed" if which.states == (State.FAILED,) else "find"
+        if which.key is not None:
+            query = "find_key"
+        elif which.states == (State.FAILED,):
+            query = "find_failed"
+        else:
+            query = "find"
         found = self._database.read(query + self._suffix, rows.find_params(which, limit, before))
         return [rows.listed_job(row) for row in found]
 

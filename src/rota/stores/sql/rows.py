@@ -122,7 +122,9 @@ def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Ca
     params = {"queues": queues, "limit": limit, "now": now} | claim_bounds(request)
     if request.skip_tasks:
         return "candidates_skipping", params | {"skip": as_json(request.skip_tasks)}
-    return ("candidates_merged", params | {"positions": None}) if len(queues) >= MERGE_FROM else ("candidates", params)
+    if len(queues) >= MERGE_FROM:
+        return "candidates_merged", params | {"positions": None}
+    return "candidates", params
 
 
 def has_queued_call(request: ClaimRequest) -> Call:
@@ -139,7 +141,9 @@ def claim_bounds(request: ClaimRequest) -> dict[str, object]:
 
 def _position(queue: str, last: Claimed | None) -> tuple[str, int, Micros, str]:
     """Return the position in a queue after which to claim."""
-    return (queue, _ABOVE_MAX_PRIORITY, 0, _NO_ID) if last is None else (queue, last.priority, last.due, last.id)
+    if last is None:
+        return queue, _ABOVE_MAX_PRIORITY, 0, _NO_ID
+    return queue, last.priority, last.due, last.id
 
 
 def claimed(rows: Iterable[Row]) -> list[Claimed]:
@@ -158,16 +162,15 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     charging = charge_calls(worker, completions, now)
     calls[:0] = charging
     if charging or sum(query in COMPLETION_QUERIES or query == "continue_job" for query, _ in calls) > 1:
-        calls.insert(
-            0, ("lock_completed", _batch(worker, {completion.id: completion.claim for completion in completions}, now))
-        )
+        claims = {completion.id: completion.claim for completion in completions}
+        calls.insert(0, ("lock_completed", _batch(worker, claims, now)))
     return calls
 
 
 def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()) -> list[Call]:
     """Return the queries for the completions' charges, to run before their outcomes. `done` are known to have succeeded.
 
-    They lock every partition that the transaction will write, to keep the lock order.
+    The queries lock every partition that the transaction will write, to keep the lock order.
     """
     entries = [
         (*astuple(charge), None if each.id in done else each.id, each.claim) for each in completions for charge in each.charges
@@ -200,9 +203,12 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
         match completion.outcome:
             case Failed(failure, _, cause):
                 end = _with_failure(End(claim, took, state="failed", outcome="failed", cause=cause), failure)
-                fail[id] = end if completion.keep else replace(end, only_halting=True)
-                if not completion.keep:
-                    drop[id], dropped_outcomes[id] = End(claim), End(claim, state="failed", reason=end.reason)
+                if completion.keep:
+                    fail[id] = end
+                else:
+                    fail[id] = replace(end, only_halting=True)
+                    drop[id] = End(claim)
+                    dropped_outcomes[id] = End(claim, state="failed", reason=end.reason)
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
                 fail[id] = End(claim, took, state="cancelled", reason=text, outcome="cancelled", message=text)
@@ -211,14 +217,17 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 if result is not None or why is not None:
                     dropped_outcomes[id] = End(claim, state="succeeded", reason=why and _storable(why), result=result)
             case Cancelled(reason):
-                drop[id], dropped_outcomes[id] = End(claim), End(claim, state="cancelled", reason=_storable(reason))
+                drop[id] = End(claim)
+                dropped_outcomes[id] = End(claim, state="cancelled", reason=_storable(reason))
             case Again(failure, wait, _, cause):
                 end = End(claim, took, outcome="again", wait=wait, excused=int(cause is not None), looks=0, cause=cause)
                 requeue[id] = _with_failure(end, failure)
             case Snoozed(wait, parked, _, listens, continuation, step_failure, cause=cause):
-                continued += () if continuation is None else _continuation_calls(worker, id, claim, continuation)
+                if continuation is not None:
+                    continued += _continuation_calls(worker, id, claim, continuation)
                 end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0, cause=cause)
-                end = end if step_failure is None else _with_failure(end, step_failure)
+                if step_failure is not None:
+                    end = _with_failure(end, step_failure)
                 requeue[id] = replace(end, parked=parked, listens=listens)
             case Released(reason, delay, looks, keeps_position, withdraws_start, cause):
                 text = _storable(reason)
@@ -233,7 +242,8 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
         outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
-        calls.insert(bool(succeed) + bool(fail), ("keep_dropped_outcomes", outcomes))
+        before_drop = bool(succeed) + bool(fail)
+        calls.insert(before_drop, ("keep_dropped_outcomes", outcomes))
         calls.append(("end_dropped_links", outcomes))
     return continued + calls
 

@@ -150,7 +150,9 @@ class SqlStore(
         self, worker: str, ends: Sequence[Completion], ask: ClaimRequest | None = None, now: Micros | None = None
     ) -> FinishResult:
         calls = round_trip_calls(self._database, worker, ends, ask, now)
-        return finish_result(calls, self._database.send(calls, durable=bool(ends)) if calls else [])
+        if not calls:
+            return finish_result([], [])
+        return finish_result(calls, self._database.send(calls, durable=bool(ends)))
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
         settled = self._database.transaction(lambda run: transitions.finish_after(run, worker, ends, now))
@@ -161,6 +163,7 @@ class SqlStore(
         return self._promote(limit, now, self._database.idle_channel)
 
     def _promote(self, limit: int, now: Micros | None, claimant: str | None) -> Promoted:
+        """Cancel expired jobs, settle pending links and queue due jobs. Each step changes the timers, which are read again."""
         count = settled = 0
         expired: tuple[tuple[str, str], ...] = ()
         params = {"now": now, "wake_channel": self._database.idle_channel}
@@ -216,7 +219,10 @@ class SqlStore(
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
         found = self._database.read("last_attempts", {"ids": [id], "limit": limit})
-        return [rows.attempt(row[:-1]) for row in reversed(found)], found[0][-1] - len(found) if found else 0
+        if not found:
+            return [], 0
+        total = found[0][-1]
+        return [rows.attempt(row[:-1]) for row in reversed(found)], total - len(found)
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:
         params = {"job_id": id, "expected": expected, "args": args}
@@ -238,8 +244,11 @@ class SqlStore(
         return [changes[job] for job in ids]
 
     def vitals(self) -> StoreHealth:
-        health, lock = self._database.check_health(), self._database.current_transfer_lock()
-        return health if lock is None else replace(health, warnings=[lock.words, *health.warnings])
+        health = self._database.check_health()
+        lock = self._database.current_transfer_lock()
+        if lock is None:
+            return health
+        return replace(health, warnings=[lock.words, *health.warnings])
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         return []

@@ -16,7 +16,7 @@ from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
 """Seconds between polls without inotify. A poll takes no lock, and costs less than waking the thread for it."""
-_BYSTANDER_INTERVAL = 0.016
+_SLOW_POLL_INTERVAL = 0.016
 """Seconds between polls while commits follow each other and bring this worker nothing."""
 _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
@@ -125,8 +125,8 @@ class CommitWatch:
         self._active_at = float("-inf")
         """When a write or a commit was last seen."""
         self._uncommitted = False
-        """Whether that was a write."""
-        self._bystander = False
+        """Whether the last activity was a write whose commit has not been seen yet."""
+        self._polls_slowly = False
         """Whether the last commit of another process did not matter. Only the worker that got the last job polls fast."""
 
     def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
@@ -147,13 +147,14 @@ class CommitWatch:
                 if self._file_watch is not None:
                     self._file_watch.modified()  # discards the events of this commit
                 if matters is None or matters():
-                    self._bystander = False
+                    self._polls_slowly = False
                     return True
-                self._bystander |= slept  # a commit from before the first sleep is usually this worker's own
+                self._polls_slowly |= slept  # a commit from before the first sleep is usually this worker's own
             now = monotonic()
             if now >= deadline or woken:
                 return False
-            woken, slept = self._sleep(now, deadline - now, wakeup), True
+            woken = self._sleep(now, deadline - now, wakeup)
+            slept = True
 
     def close(self) -> None:
         if self._file_watch is not None:
@@ -169,8 +170,8 @@ class CommitWatch:
             return wakeup.wait(0.0)
         if self._uncommitted and since < _FAST_POLL_PERIOD:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
-        if self._bystander and since < _BYSTANDER_INTERVAL:
-            return wakeup.wait(min(left, _BYSTANDER_INTERVAL))
+        if self._polls_slowly and since < _SLOW_POLL_INTERVAL:
+            return wakeup.wait(min(left, _SLOW_POLL_INTERVAL))
         interval = since / _BACKOFF_DIVISOR if self._uncommitted else max(4 * since, _QUIET_INTERVAL)
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, interval), self._file_watch.file)
         if self._file_watch.modified():

@@ -37,13 +37,16 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     plain_only = query == "plain_claim"
     find, query = FIRST_QUEUED[query]
     if find == "merge_queues" and len(params["queues"]) == 1:
-        find, [params["queue"]] = "first_of_queue", params["queues"]
+        find = "first_of_queue"
+        [params["queue"]] = params["queues"]
     elif find == "first_skipping" and _ensure_task_index(cursor):
         find = "first_by_task"
     [[params["rowids"]]] = cursor.run(find, params)
-    status = cursor.run("plain_claim_status", params) if plain_only else []
-    if status and status[0][0]:
-        return status
+    status: list[Row] = []
+    if plain_only:
+        status = cursor.run("plain_claim_status", params)
+        if status and status[0][0]:  # the jobs need `admit`
+            return status
     found = cursor.run(query, params, _SELECT)
     if any(row[_ARGS] is None for row in found):
         found = _with_large_args(cursor, found, params["max_bytes"])
@@ -73,7 +76,9 @@ def _with_large_args(cursor: Cursor, found: list[Row], max_bytes: int) -> list[R
     """Return the jobs in claim order with all their arguments, up to the job that reaches `max_bytes`."""
     kept: list[Row] = []
     for row in sorted(found, key=lambda row: (-row[_PRIORITY], row[_DUE], row[_ID])):
-        args = cursor.run("large_args", {"ids": [row[_ID]]})[0][1] if row[_ARGS] is None else row[_ARGS]
+        args = row[_ARGS]
+        if args is None:
+            args = cursor.run("large_args", {"ids": [row[_ID]]})[0][1]
         kept.append([*row[:_ARGS], args, *row[_ARGS + 1 :]])
         max_bytes -= len(args)
         if max_bytes <= 0:

@@ -15,10 +15,9 @@ from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
-from rota.stores.sql.batches.items import insert_one_call
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.dependencies.links import Linker
-from rota.stores.sql.insert import add_detached, resolve_skipped
+from rota.stores.sql.insert import add_detached, insert_one_call, resolve_skipped
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch, Watch
@@ -198,7 +197,9 @@ class SqliteDatabase:
         self.open()
         query, params = call
         added = self._engine.write_one(_NO_RETURNING[query], params)
-        return [Inserted(job.id)] if added else self.transaction(lambda run: resolve_skipped(run, [job], current_time))
+        if added:
+            return [Inserted(job.id)]
+        return self.transaction(lambda run: resolve_skipped(run, [job], current_time))
 
     def set_idle(self, worker: str, asleep: bool) -> None:
         """Keep the flag in memory. Watches see every commit anyway, and writing it would only wake other workers."""
@@ -242,7 +243,9 @@ def run_call(cursor: Cursor, query: str, params: Params) -> list[Row]:
     """Run a named query, including those that take several on SQLite."""
     if query == "hand_over":
         return run_handover(cursor.run, without_paused(cursor, params))
-    return first_queued(cursor, query, params) if query in FIRST_QUEUED else cursor.run(query, params)
+    if query in FIRST_QUEUED:
+        return first_queued(cursor, query, params)
+    return cursor.run(query, params)
 
 
 def _path(url: str) -> Path:

@@ -213,14 +213,15 @@ class FileEngine:
         """Return the error to raise if the tables are missing or outdated."""
 
         def check(reader: sqlite3.Connection) -> SchemaMismatch | None:
-            return (
-                None
-                if is_current(reader)
-                else sql_migrate.mismatch_error(Cursor(reader).run if has_tables(reader) else None, "sqlite", url)
-            )
+            if is_current(reader):
+                return None
+            run = Cursor(reader).run if has_tables(reader) else None
+            return sql_migrate.mismatch_error(run, "sqlite", url)
 
         url = f"sqlite:///{self.path}"
-        return self._inspect(check) if self.path.exists() else sql_migrate.mismatch_error(None, "sqlite", url)
+        if not self.path.exists():
+            return sql_migrate.mismatch_error(None, "sqlite", url)
+        return self._inspect(check)
 
     def _inspect(self, func: Callable[[sqlite3.Connection], T]) -> T | None:
         """Run `func` on a temporary connection that creates and changes nothing. Return `None` if there is no file."""
@@ -249,9 +250,11 @@ class FileEngine:
         )
 
     def _with_writer(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
+        """Call `write` with sole use of the write connection. A `durable` write is synced to disk when it commits."""
         if self._writer_thread == threading.get_ident():  # it would deadlock, and block all other processes
             raise nested_write_error(self.path)
-        lock_waits.acquire(lock := self._writing)
+        lock = self._writing
+        lock_waits.acquire(lock)
         try:
             with self._errors:
                 writer = self._require_open(self._writer)
@@ -362,6 +365,7 @@ class FileEngine:
             time.sleep(0.02)
 
     def _open(self) -> list[str]:
+        """Open both connections, and return the names of the migrations that ran. The caller holds both locks."""
         # Creating the file here would race with a restore that is about to copy a backup to this path.
         if self._must_exist and not self.path.exists():
             raise StoreUnavailable(
@@ -394,6 +398,7 @@ class FileEngine:
         return ran
 
     def _prepare(self, writer: sqlite3.Connection) -> list[str]:
+        """Set the writer's pragmas and migrate the tables. Return the names of the migrations that ran."""
         if self._journal == "kept":
             [found] = writer.execute("pragma journal_mode").fetchone()
             self._journal = found if has_tables(writer) else "wal"
@@ -430,7 +435,7 @@ class FileEngine:
             except sqlite3.OperationalError as error:
                 if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or monotonic() > deadline:
                     raise
-            lock_waits.do_duty()
+            lock_waits.run_callback()
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # jitter, not security
 
     def _fetch_one(self, statement: str) -> Row:

@@ -59,7 +59,7 @@ class EnqueueCall(Struct):
     jobs: Sequence[Inserted] = ()
     """After the `yield`: the `id` and `existed` of each job. Empty if another worker enqueued the scheduled run first."""
     per_item: set[str] = field(default_factory=set)
-    """The names in `metadata` that may differ within one call of a batch task. Its items agree in all others."""
+    """The names in `metadata` that may differ within one call of a batch task. The items agree in all other names."""
 
 
 EnqueueHook = TypeVar("EnqueueHook", bound=Callable[[EnqueueCall], Iterator[None] | None])
@@ -105,7 +105,7 @@ class Hook(Struct, frozen=True):
     """The tasks of the hook's blueprint, if it has one."""
     origin: Origin = field(default_factory=current_origin)
     context: JobContext | None = None
-    """What `Rota.wrap_jobs` was given. A task never runs without it."""
+    """The context that `Rota.wrap_jobs` was given. A task never runs outside this context."""
     is_required: bool = False
     """Whether an error before the `yield` of an integration's `around` hook fails the attempt."""
     has_work: Callable[[], bool] | None = None
@@ -113,7 +113,7 @@ class Hook(Struct, frozen=True):
 
     @property
     def may_roll_back(self) -> bool:
-        """Whether it is a context that may be a transaction. Flask's application context is none."""
+        """Whether the hook enters a context that may be a transaction. Flask's application context is no transaction."""
         return self.context is not None and not getattr(self.context, "__module__", "").startswith(("flask.", "quart."))
 
     def applies_to(self, task: str) -> bool:
@@ -157,8 +157,12 @@ class Hooks:
 
     def append(self, hook: Hook) -> None:
         """Add a hook, or replace its earlier version at the same position."""
-        at = next((at for at, other in enumerate(self._all) if hook.replaces(other)), len(self._all))
-        self._all[at : at + 1] = [hook]
+        for index, other in enumerate(self._all):
+            if hook.replaces(other):
+                self._all[index] = hook
+                break
+        else:
+            self._all.append(hook)
         if hook.when is When.ENQUEUE:
             self.has_enqueue = True
         elif hook.when in BEFORE_HOOKS:
@@ -173,7 +177,8 @@ class Hooks:
 
     def prepend(self, hook: Hook, inside: Hook | None = None) -> None:
         """Make an integration's `around` hook the outermost, or the next `inside` another. It may return an async generator."""
-        self._all.insert(0 if inside is None else self._all.index(inside) + 1, hook)
+        position = 0 if inside is None else self._all.index(inside) + 1
+        self._all.insert(position, hook)
         self.has_before = True
 
     def scope_to(self, tenant: Callable[[], str | None]) -> None:
@@ -191,7 +196,7 @@ class Hooks:
 
 
 def checked_hook(when: When, function: Callable[..., Any], task: str | None = None) -> Hook:
-    """Raises `ConfigError` if the function cannot be called as this kind of hook."""
+    """Return a hook for the function. Raises `ConfigError` if the function cannot be called as this kind of hook."""
     _check(when, function)
     return Hook(when, function, task)
 

@@ -17,13 +17,11 @@ _COMMIT_TIME = SECOND // 10
 """How long an insert is given to commit. An item whose insert takes longer may be found only by a worker's next poll."""
 
 
-def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
-    """Return the one query that inserts a job or an item, or `None` if it has options. It returns a row if it has added it.
+def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
+    """Return the one query that inserts an item, or `None` if the job is no item or has other options.
 
     `callers` is true in the caller's transaction, which may commit at any time.
     """
-    if not has_options(job):
-        return "insert_one", rows.job_params(job, now)
     group = group_in(job.context)
     if group is None or has_options(replace(job, context=None)):
         return None
@@ -50,14 +48,18 @@ class NewItems:
     def note(self, job: NewJob) -> None:
         """Remember a job if it is an item."""
         if (group := group_in(job.context)) is not None and group.wait:
-            self._groups.setdefault(group, []).append(((is_linked(job), job.run_at or 0, job.delay), job.id))
+            start_order = (is_linked(job), job.run_at or 0, job.delay)
+            self._groups.setdefault(group, []).append((start_order, job.id))
 
     def start_steps(self, results: Sequence[Inserted]) -> Steps[None]:
         """Start each full batch with the added item that is likeliest to be able to run. Links must have been stored."""
-        added = {result.id for result in results if not result.existed} if self._groups else ()
+        if not self._groups:
+            return
+        added = {result.id for result in results if not result.existed}
         for group, items in self._groups.items():
-            if own := [item for item in items if item[1] in added]:
-                yield "start_full_batch", {**group_params(group, self._now), "job_id": min(own)[1]}
+            if candidates := [(start_order, id) for start_order, id in items if id in added]:
+                _, leader = min(candidates)
+                yield "start_full_batch", {**group_params(group, self._now), "job_id": leader}
 
 
 def group_params(group: Group, now: Micros | None) -> Params:

@@ -50,8 +50,9 @@ class SqlWorkers(SqlFeature):
         if running:
             calls.append(("running_claims", {"worker": worker, "ids": [report.id for report in running]}))
         results = self._database.send(calls, durable=False)
-        migrate.check(results[1][0][0], self._database.kind)
-        if not results[0]:
+        renewed, needs = results[:2]
+        migrate.check(needs[0][0], self._database.kind)
+        if not renewed:
             return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
         found = {job: (claim, cancelling) for job, claim, cancelling in results[-1]} if running else {}
         ours = [report for report in running if report.id in found and found[report.id][0] == report.claim]
@@ -59,7 +60,7 @@ class SqlWorkers(SqlFeature):
             alive=True,
             lost=frozenset(report.id for report in running) - {report.id for report in ours},
             cancelled=frozenset(report.id for report in ours if found[report.id][1]),
-            request=results[0][0][0],
+            request=renewed[0][0],
         )
 
     def rest(self, worker: str, asleep: bool) -> None:
