@@ -12,7 +12,7 @@ mutable: ContextVar[tuple[ContextVar[Any], ...]] = ContextVar("rota_mutable", de
 """The variables whose values libraries change in place. Each job needs `own_copies` of them."""
 
 _CALLER_STATE = frozenset({
-    "rota_job", "rota_steps", "rota_scopes", "rota_together", "rota_loan", "rota_environment", "rota_waiting_loops",
+    "rota_job", "rota_steps", "rota_scopes", "rota_together", "rota_shared_loop", "rota_environment", "rota_waiting_loops",
     "rota_in_resource", "rota_resource_scope", "rota_in_enqueue_hook", "rota_session_watcher", "rota_mail_logging_failure",
     "asgiref.local", "thread_sensitive_context", "async_single_thread_context", "deadlock_context",
     "rota_ending_transaction", "current_async_library_cvar", "flask.request_ctx",

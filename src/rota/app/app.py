@@ -78,9 +78,9 @@ from rota.tasks.job import Job, not_found
 from rota.tasks.limits.registry import LimitRegistry, declared_limits
 from rota.tasks.named_task import NamedTask
 from rota.tasks.propagation import ContextPropagator
-from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.resource import Per, Resource, ResourceDecorator, Transaction
 from rota.tasks.resources.runtime import Runtime
+from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.schedules.registry import Entry, ScheduleRegistry
 from rota.tasks.soft_timeout import check_soft_timeout
 from rota.tasks.task import Task, TaskDecorator, TaskDefaults, check_function, check_isolated
@@ -1478,7 +1478,7 @@ class Rota:
         self._lazy_store.close()
 
     async def aclose(self) -> None:
-        await run_lending_loop(self.close)
+        await run_sharing_loop(self.close)
 
     def __enter__(self) -> Rota:
         return self

@@ -50,8 +50,8 @@ from rota.tasks.hooks.enqueue import HookedEnqueue
 from rota.tasks.hooks.registry import AnyHook, When, checked_hook
 from rota.tasks.hooks.surroundings import Caller
 from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
-from rota.tasks.resources.loans import run_lending_loop
 from rota.tasks.resources.scope import current_scope
+from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.schedules.registry import Entry, warn_of_misleading_step
 
 if TYPE_CHECKING:
@@ -239,7 +239,7 @@ class Client:
         if not needs_thread(connection):
             return await self._ainsert_on_connection(jobs, connection)
         if self.app.eager:
-            return await run_lending_loop(lambda: self.insert_now(jobs, connection))
+            return await run_sharing_loop(lambda: self.insert_now(jobs, connection))
         return await self.batcher.run(lambda: self.insert_now(jobs, connection), may_wait=may_wait)
 
     def _run_after_commit(self, connection: object, jobs: list[NewJob], run: Callable[[], list[Job[Any]]]) -> list[Job[Any]]:
@@ -344,7 +344,7 @@ class Client:
         if work.transaction is not None:
             return work.transaction.connection_for(self.app, connection)
         if connection is None:
-            work.meets("an enqueue")
+            work.warn_if_undeclared("an enqueue")
         return connection
 
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
@@ -562,7 +562,7 @@ class Client:
         with self._posting(job, message, id_until, connection, caller=caller) as (post, handle):
             if not self.app.eager:
                 return handle(await post.asend())
-            return handle(await run_lending_loop(partial(self._post_eagerly, post, connection)))
+            return handle(await run_sharing_loop(partial(self._post_eagerly, post, connection)))
 
     @contextmanager
     def _posting(
@@ -701,7 +701,7 @@ class Client:
     async def _ainsert_on_connection(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         if self.app.eager:
             async_adapter(connection, "enqueue")
-            return await run_lending_loop(lambda: self._enqueue_eagerly(jobs))
+            return await run_sharing_loop(lambda: self._enqueue_eagerly(jobs))
         try:
             inserted = await on_connection.ainsert(
                 connection, _guard_iterator(jobs), self._aopen_store, self.app.now, self.test_transactions

@@ -23,7 +23,7 @@ from rota.model import Outcome
 from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.django import pending_callbacks
 from rota.tasks.events import Event
-from rota.tasks.resources.loans import lending_loop
+from rota.tasks.resources.shared_loop import sharing_loop
 
 T = TypeVar("T")
 
@@ -47,7 +47,7 @@ class DjangoHost(Host):
 
     async def in_thread(self, call: Callable[[], T]) -> T:
         if sandbox.active() and await sync_to_async(sandbox.in_test_case)():
-            with lending_loop():
+            with sharing_loop():
                 return await sync_to_async(call)()
         return await super().in_thread(call)
 

@@ -21,7 +21,7 @@ from rota.django.framework import is_task, task_backends
 from rota.django.host import run_in_test
 from rota.errors import ConfigError
 from rota.tasks.events import Event
-from rota.tasks.resources.loans import lending_loop
+from rota.tasks.resources.shared_loop import sharing_loop
 from rota.testing.assertions.queries import pending_jobs, rows_of
 from rota.testing.stores import emptied, fresh_store
 
@@ -47,7 +47,7 @@ async def adrain(
     alias: str = "default", *, queues: Sequence[str] | None = None, now: datetime | None = None, schedules: bool = False
 ) -> list[Event]:
     """Async variant of `drain`. Async tasks run on the test's event loop."""
-    with lending_loop():
+    with sharing_loop():
         return await sync_to_async(drain)(alias, queues=queues, now=now, schedules=schedules)
 
 

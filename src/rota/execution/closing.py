@@ -21,7 +21,7 @@ async def close_after_return(attempt: Attempt, value: object, *, last: bool = Tr
     if (scope := attempt.resource_scope) is None:
         return None
     if (call := attempt.batch) is not None and scope.opened and has_failed_item(call, value):
-        scope.meets("a failed item")
+        scope.warn_if_undeclared("a failed item")
         if scope.in_transaction:
             call.is_rolled_back = True
             return await close_resources(attempt, ResourceError("an item of the batch has failed"), last=last)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from rota._utils.lazy_modules import LazyModule
 from rota.tasks.events import Event
-from rota.tasks.resources.loans import run_lending_loop
+from rota.tasks.resources.shared_loop import run_sharing_loop
 
 if TYPE_CHECKING:
     from rota.execution import inline
@@ -31,7 +31,7 @@ class Host:
 
     async def in_thread(self, call: Callable[[], T]) -> T:
         """Make a call that runs jobs inline, on behalf of a coroutine."""
-        return await run_lending_loop(call)
+        return await run_sharing_loop(call)
 
     def load(self) -> None:
         """Import and check all that a worker needs. Raises `ConfigError`."""

@@ -28,7 +28,7 @@ from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_a
 from rota.stores.transactions.turns import Turn
 from rota.stores.transactions.unsupported import watch_unsupported
 from rota.tasks.resources.abort import Abort
-from rota.tasks.resources.loans import run_lending_loop
+from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
 log = logging.getLogger("rota")
@@ -402,7 +402,7 @@ class OpenTransaction:
             if self._blocking:
                 self._send(calls)
             else:
-                await run_lending_loop(lambda: self._send(calls))
+                await run_sharing_loop(lambda: self._send(calls))
 
     def _send(self, calls: list[Callable[[], object]]) -> None:
         """Make the calls that were deferred until the commit.

@@ -46,7 +46,7 @@ class ResourceGuess:
         self._value = value
         self._was_closed = _watch_for_close(value)
 
-    def meets(self, what: str) -> None:
+    def warn_if_undeclared(self, what: str) -> None:
         advised = _advised_tasks.setdefault(self._resource, set())
         if self._task not in advised and _is_in_transaction(self._value):
             advised.add(self._task)

@@ -41,7 +41,7 @@ T = TypeVar("T")
 _SAVE_SECONDS = 30.0
 """How long saving a step is retried while the store is locked or full. Its function has already run by then."""
 _OUTAGE_SECONDS = 3600.0
-"""How long saving a step is retried while the store cannot be read either."""
+"""How long a run retries a call to the store, including a step's save, while the store cannot be reached."""
 _REJECTED_SECONDS = 5.0
 """How long saving a step is retried while the store can be read but rejects the write for an unknown reason."""
 _BUSY_SECONDS = 60.0

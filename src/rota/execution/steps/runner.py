@@ -516,7 +516,7 @@ class Steps:
         if transaction.scope.in_transaction:
             transaction.commit_with(NewStep(self._run, self._journal, self._replay, call, codec, value))
         elif transaction.scope.opened:
-            transaction.scope.meets("a step")
+            transaction.scope.warn_if_undeclared("a step")
 
     async def _committed(self, call: Call, new: NewStep, *, is_saved: bool) -> Any:
         """Return the value of a step whose transaction has committed. If the store is elsewhere, save the step now."""
@@ -680,7 +680,7 @@ class Steps:
         if call.outer is not None:
             call.outer.has_inner = True
         check_outside_transaction(run, around := run.innermost_scope(), name)
-        around.meets("a step")
+        around.warn_if_undeclared("a step")
         with run.lock:
             if name in self._used:
                 run.fail_for_repeat(name)

@@ -15,8 +15,8 @@ from rota._utils.loops import EventLoop, ThreadLoop, caller_loop, running_loop
 from rota._utils.threads import run_to_end
 from rota.errors import ResourceError
 from rota.tasks.resources.environment import Environment, Serves, current, waiting_loops
-from rota.tasks.resources.loans import loan_in_context
 from rota.tasks.resources.resource import Resource
+from rota.tasks.resources.shared_loop import shared_loop
 
 if TYPE_CHECKING:
     from rota.tasks.resources import scope as resource_scope
@@ -28,7 +28,7 @@ T = TypeVar("T")
 
 def caller_left() -> bool:
     """Return whether the coroutine on whose event loop this inline run executes has been cancelled."""
-    shared = loan_in_context.get()
+    shared = shared_loop.get()
     environment = current.get()
     if shared is None or environment is None:
         return False
@@ -120,7 +120,7 @@ class Runtime:
         Such a loop may be blocked until the coroutine returns, as when a test exits a web framework's test client.
         """
         self._fork.check()
-        shared = loan_in_context.get()
+        shared = shared_loop.get()
         with self._lock:
             skipped = []
             if shared is not None:
@@ -155,7 +155,7 @@ class Runtime:
 
     def _candidates(self) -> Iterator[Environment]:
         """Yield the environments of the caller's loop, of embedded workers on the program's loops, and of Rota's own loop."""
-        shared = loan_in_context.get()
+        shared = shared_loop.get()
         if shared is not None and not shared.ended:
             if self.resources:
                 yield self._keep(shared.events)

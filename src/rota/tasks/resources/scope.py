@@ -118,14 +118,14 @@ class ResourceScope:
             return {}
         return self.outer.enclosing() | self.outer.resources()
 
-    def meets(self, what: str) -> None:
+    def warn_if_undeclared(self, what: str) -> None:
         """Warn if a per-job resource is in a transaction that `what`, such as "an enqueue", cannot join."""
         for scope in self._self_and_outer_scopes():
             if not scope.opened:
                 continue
             for each in scope.resources().values():
                 if each.guess is not None:
-                    each.guess.meets(what)
+                    each.guess.warn_if_undeclared(what)
 
     async def close(self, error: BaseException | None, *, last: bool = True) -> BaseException | None:
         """Close the resources, and return the error that closing raised, if any.

@@ -178,9 +178,10 @@ class Fetcher:
         if self._hooks.enabled and self._hooks.backlogged:
             return 0  # more outcomes would add to the hook backlog
         cap = None if limits is None else self.limit_prefetch.max_in_flight()
+        load = self._slots.load + requested
         if cap is not None:
             cap -= self.unrecorded()
-        size = self._prefetch.claim_size(self._slots.load + requested, self.max_requests, cap)
+        size = self._prefetch.claim_size(load, self.max_requests, cap)
         if self.quarantine.claims_singly:
             return min(size, 1)
         return size

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from rota.errors import StoreError, StoreUnavailable
 from rota.tasks.app_protocol import App
-from rota.tasks.resources.loans import lending_loop
+from rota.tasks.resources.shared_loop import sharing_loop
 from rota.worker.embedded.worker import EmbeddedWorker, run_in_thread
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class Lifespan:
         return serve
 
     async def _close(self) -> None:
-        with lending_loop():
+        with sharing_loop():
             await run_in_thread(partial(copy_context().run, self._app.close), _noop)
 
     def _open(self) -> None:

@@ -78,7 +78,7 @@ class Coroutines:
             _call_soon(loop, call)
 
     def replace_ended_loop(self) -> None:
-        """Start a loop if the program has ended the one that it lent."""
+        """Start a loop if the program has ended its own loop, on which this worker ran jobs."""
         if not (self._is_borrowed and self._environment.ended):
             return
         with self._lock:

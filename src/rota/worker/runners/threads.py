@@ -97,8 +97,7 @@ class Threads:
 
     def _work(self) -> None:
         while (work := self._inbox.get()) is not None:
-            attempt = work if isinstance(work, Attempt) else self._dispatch(work)
-            if not self._serve(attempt):
+            if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work)):
                 return
             self._idle.append(None)
 
