@@ -98,14 +98,14 @@ def run_to_end(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("a blocking call has awaited something")
 
 
-def current_flow() -> object:
+def current_thread_or_task() -> object:
     """Return the running asyncio task, or else the thread."""
     return (running_loop() and sys.modules["asyncio"].current_task()) or threading.current_thread()
 
 
-def is_thread(flow: object) -> TypeGuard[threading.Thread]:
+def is_thread(thread_or_task: object) -> TypeGuard[threading.Thread]:
     """Return whether this is a thread, not a task. Under gevent, a greenlet's thread object is no `threading.Thread`."""
-    return hasattr(flow, "is_alive")
+    return hasattr(thread_or_task, "is_alive")
 
 
 async def without_asyncio(call: Callable[[], T]) -> T:

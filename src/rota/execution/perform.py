@@ -15,7 +15,7 @@ from rota._utils import sentry_scope
 from rota._utils.contexts import mutable, own_copies
 from rota._utils.exceptions import clear_frames
 from rota._utils.lazy_modules import LazyModule
-from rota._utils.threads import current_flow, in_new_thread, run_to_end
+from rota._utils.threads import current_thread_or_task, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost
 from rota.execution.attempt import LOST, MISSED, Attempt
@@ -146,7 +146,7 @@ def _call(attempt: Attempt, text: str, batch: BatchCall[Attempt] | None, in_hook
         kwargs = {}
     job = CurrentJob(claimed, attempt)
     enter(job)
-    attempt.thread_or_task = current_flow()
+    attempt.thread_or_task = current_thread_or_task()
     if attempt.deadline is not None and sentry_scope.create():
         keep_context(attempt)  # now, because a thread that times out never reports its failure
     if claimed.context is not None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar, cast
 
 from rota._utils.clock import SECOND, Micros, machine_now, monotonic
-from rota._utils.threads import SerialThread, current_flow, interruptible_sleep, is_thread, sleep
+from rota._utils.threads import SerialThread, current_thread_or_task, interruptible_sleep, is_thread, sleep
 from rota._utils.write_guard import refusal
 from rota.codec import Signature
 from rota.codec.steps.arguments import StepArguments
@@ -94,7 +94,7 @@ class Call:
     """The step whose function makes this call."""
     blocking: bool
     waits: bool = False
-    flow: object = field(default_factory=current_flow)
+    flow: object = field(default_factory=current_thread_or_task)
     """The asyncio task or thread that makes it."""
     tries: int = 0
     """How many errors the step has raised before."""

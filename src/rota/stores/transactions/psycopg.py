@@ -12,7 +12,7 @@ from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
 from rota._introspection.class_swap import original
-from rota._utils.threads import current_flow
+from rota._utils.threads import current_thread_or_task
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
@@ -143,7 +143,7 @@ class _Watch(Watch):
             """A pool may have given the connection to other work."""
             if (connection := reference()) is None:
                 return False
-            return _activity(connection) is Activity.OPEN and _begun_by.get(connection) == id(current_flow())
+            return _activity(connection) is Activity.OPEN and _begun_by.get(connection) == id(current_thread_or_task())
 
         return is_used
 
@@ -166,7 +166,7 @@ class _Commands:
             elif command.startswith(b"BEGIN"):  # a block or plain SQL has ended the previous transaction
                 forget(self)
         if isinstance(command, bytes) and command.startswith(b"BEGIN"):
-            _begun_by[self] = id(current_flow())
+            _begun_by[self] = id(current_thread_or_task())
         return original(self)._exec_command(command, *args, **kwargs)
 
 

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, Protocol
 
-from rota._utils.threads import current_flow
+from rota._utils.threads import current_thread_or_task
 from rota.errors import ResourceError
 from rota.model import Claimed
 from rota.stores.base import Store
@@ -111,7 +111,7 @@ class Entered(NamedTuple):
             value = await manager.__aenter__()
         else:
             value = manager.__enter__()
-        return Entered(value, manager, is_async, current_flow())
+        return Entered(value, manager, is_async, current_thread_or_task())
 
     async def exit(self, error: BaseException | None, name: str) -> None:
         """Exit the context manager, which cannot swallow `error`. Raises only an error other than `error`."""
@@ -125,7 +125,7 @@ class Entered(NamedTuple):
         except BaseException as raised:
             if raised is not error:
                 raised.add_note(f"raised while closing {name}")
-                if self.thread_or_task is not current_flow():
+                if self.thread_or_task is not current_thread_or_task():
                     raised.add_note(_OPENED_ELSEWHERE)
                 raise
         if error is not None:
