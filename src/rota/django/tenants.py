@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from importlib import import_module
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -11,7 +12,6 @@ from django.apps import apps
 from django.core.exceptions import PermissionDenied, SynchronousOnlyOperation
 from django.db import DatabaseError, connections
 
-from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import running_loop
 from rota.django.aliases import get_app, rota_aliases
 from rota.django.job_state import active_tenants, caller_is_known, has_tenants, public_tenant
@@ -23,7 +23,6 @@ from rota.tasks.current_job import CurrentJob, running_job
 
 __all__ = ["instrument"]
 
-_utils: Any = LazyModule("django_tenants.utils")
 _job_connections: WeakKeyDictionary[Any, str | None] = WeakKeyDictionary()
 """The connections that were set up for a running job or hook, each with the job's schema if that tenant is gone."""
 
@@ -101,20 +100,20 @@ def _in_tenant(job: CurrentJob, is_hook: bool) -> Iterator[None]:
 
 
 def _load_tenant(schema: str) -> Any:
-    tenants = _utils.get_tenant_model()._base_manager.using(_utils.get_tenant_database_alias())
+    tenants = _utils().get_tenant_model()._base_manager.using(_utils().get_tenant_database_alias())
     tenant = tenants.filter(schema_name=schema).first()
-    if tenant is None or not _utils.schema_exists(schema):  # Postgres would skip a missing schema, and use the public one
+    if tenant is None or not _utils().schema_exists(schema):  # Postgres would skip a missing schema, and use the public one
         raise Abandon(f"the tenant {schema!r} no longer exists")
     return tenant
 
 
 def _connection() -> Any:
-    return connections[_utils.get_tenant_database_alias()]
+    return connections[_utils().get_tenant_database_alias()]
 
 
 def _schema() -> str | None:
     schema: str = _connection().schema_name
-    return None if schema == _utils.get_public_schema_name() else schema
+    return None if schema == _utils().get_public_schema_name() else schema
 
 
 def _callers_schema() -> str | None:
@@ -140,4 +139,9 @@ def _callers_schema() -> str | None:
 
 def _schema_in(metadata: Mapping[str, str]) -> str | None:
     schema = metadata.get(TENANT)
-    return None if schema == _utils.get_public_schema_name() else schema
+    return None if schema == _utils().get_public_schema_name() else schema
+
+
+def _utils() -> Any:
+    """Not a `LazyModule`, which every worker would import: django-tenants is optional."""
+    return import_module("django_tenants.utils")
