@@ -66,9 +66,9 @@ class Shutdown:
             self._worker.request_stop(0.0)
 
     def _handle(self, name: str) -> None:
-        if name == "SIGTERM" and not self._sigterms.accept(signal.SIGTERM):
-            return
         is_remapped = name == "SIGTERM" and os.environ.get("REMAP_SIGTERM") == "SIGQUIT"
+        if is_remapped and not self._sigterms.accept(signal.SIGTERM):  # a repeated warm shutdown shortens nothing
+            return
         cold = name == "SIGQUIT" or is_remapped or (name == "SIGINT" and (self._interrupted or self.is_cold))
         self._interrupted |= name == "SIGINT"
         exitcode = EX_FAILURE if cold or name == "SIGINT" else EX_OK
