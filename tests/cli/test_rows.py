@@ -124,6 +124,13 @@ def test_columns_fill_the_fields_of_the_only_parameter() -> None:
 
     assert read(CLEAN, ship) == [{"order": Order(**each)} for each in CALLS]  # type: ignore[arg-type]
 
+    def rush(order: Order, urgent: bool = False) -> None: ...
+
+    further = CLEAN.replace("\n", ",urgent\n")
+    assert read(further, ship) == read(CLEAN, ship)
+    with pytest.raises(ArgumentsError, match="the column 'urgent'"):
+        read(further, rush)
+
 
 def test_a_models_column_is_named_by_its_alias() -> None:
     pydantic = pytest.importorskip("pydantic")
@@ -138,6 +145,23 @@ def test_a_models_column_is_named_by_its_alias() -> None:
 def test_a_parameter_that_the_caller_supplies_needs_no_column() -> None:
     rows = read_rows(BytesIO(b"order_id,name\n1,a\n"), Signature(bill), ReadOptions(), given={"price"})
     assert [row.kwargs for row in rows] == [{"order_id": 1, "name": "a"}]
+
+
+def test_a_further_column_is_ignored_if_every_parameter_has_a_value(caplog: pytest.LogCaptureFixture) -> None:
+    warn_once.cache_clear()
+    assert read(CLEAN.replace("\n", ",Remarks\n"), constants=frozenset({"at"})) == CALLS
+    assert read("id,Remarks,text\n1,late,a\n", note) == [{"id": 1, "text": "a"}]
+    assert caplog.messages == ["ignoring the column 'Remarks', which no parameter matches"]
+
+
+def test_a_key_that_one_line_misspells_is_not_ignored() -> None:
+    def greet(name: str, language: str = "en") -> None: ...
+
+    data = '{"name": "a", "language": "de", "Remarks": 1}\n{"name": "b", "lang": "fr"}'
+    good, bad = read(data, greet)
+    assert good == {"name": "a", "language": "de"}
+    assert "line 2 has no key 'language', and no parameter matches 'lang'" in bad
+    assert read(data, greet, ignore_column=("lang",))[1] == {"name": "b"}
 
 
 def test_other_columns_go_to_kwargs() -> None:

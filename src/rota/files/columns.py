@@ -11,7 +11,7 @@ from typing import Any, get_args, is_typeddict
 from rota.codec import Signature
 from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.row_fields import Field, Record, field_named, fold, parameter_field, record_fields, record_of
-from rota.codec.cells.values import OMIT, CellType
+from rota.codec.cells.values import OMIT, CellType, warn_once
 from rota.codec.text import one_line
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
@@ -26,6 +26,8 @@ class Target:
     def __init__(self, options: ReadOptions, record: Record | None = None) -> None:
         self.fields: dict[str, Field] = {} if record is None else record.fields
         self.others: Field | None = None
+        self.wanted: set[str] = set()
+        """The parameters and fields that get no value from the caller. An unknown column may be a misspelling of one."""
         self._record = record
         self._options = options
         self._renamed = {fold(column): name for column, name in options.rename_column}
@@ -39,12 +41,19 @@ class Target:
         """Return whether an option names the column."""
         return fold(column) in self._ignored or fold(column) in self._renamed
 
+    def is_ignored(self, column: str) -> bool:
+        """Return whether an option leaves out this column, which matches no field."""
+        return fold(column) in self._ignored or "*" in self._options.ignore_column
+
     def missing(self, names: Iterable[str | None]) -> list[str]:
         given = set(names)
         return [name for name, field in self.fields.items() if not field.has_default and name not in given]
 
     def match(self, columns: Sequence[str]) -> dict[str, str]:
-        """Return the field for each column that is not ignored. Raises `ArgumentsError` for unknown and missing columns."""
+        """Return the field for each column that is not ignored.
+
+        Raises `ArgumentsError` for a missing column, and for an unknown one unless every parameter has its column.
+        """
         for column, name in self._options.rename_column:
             if fold(column) not in map(fold, columns):
                 raise ArgumentsError(f"--rename-column: the file has no column {column!r}: pass one of {listed(columns)}")
@@ -56,10 +65,12 @@ class Target:
                 continue
             if found := self.name_for(column) or (self.others and self._renamed.get(fold(column), column)):
                 names[column] = found
-            elif "*" not in self._options.ignore_column:
+            elif not self.is_ignored(column):
                 unknown.append(column)
         missing = self.missing(names.values())
-        if unknown:
+        if unknown and names and self.wanted.issubset(names.values()):
+            warn_once(f"ignoring the column{'s' * (len(unknown) > 1)} {listed(unknown)}, which no parameter matches")
+        elif unknown:
             free = missing or [name for name in self.fields if name not in names.values()]
             close = next(iter(difflib.get_close_matches(unknown[0].lower(), free, 1)), "PARAM")
             raise ArgumentsError(
@@ -110,10 +121,16 @@ def targets_of(signature: Signature, options: ReadOptions, given: Collection[str
             raise ArgumentsError(f"columns cannot fill the positional-only parameter {parameter.name!r}: remove the / after it")
         elif parameter.kind in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
             target.fields[parameter.name] = parameter_field(signature, parameter)
-    for name in options.constants.union(given) & target.fields.keys():
+    supplied = options.constants.union(given)
+    target.wanted = target.fields.keys() - supplied
+    for name in supplied & target.fields.keys():
         target.fields[name] = target.fields[name]._replace(has_default=True)
     record = record_of(target.fields)
-    return [target] if record is None else [target, Target(options, record)]
+    if record is None:
+        return [target]
+    record_target = Target(options, record)
+    record_target.wanted = (target.wanted - {record.parameter}) | record.fields.keys()
+    return [target, record_target]
 
 
 def best_target(targets: list[Target], columns: Sequence[str]) -> Target:

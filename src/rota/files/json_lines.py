@@ -45,6 +45,7 @@ class JsonRows:
         self.columns = list(keys)
         self._target = best_target(targets, self.columns)
         self._fields = self._target.match(self.columns) if keys else {}
+        self._unknown = {key for key in keys if key not in self._fields and not self._target.is_ignored(key)}
         self._required = frozenset(self._target.missing(()))
         self._fits_csv = self._target.csv_check(self._fields)
 
@@ -88,6 +89,10 @@ class JsonRows:
                     return Row(number, cells, {}, f"line {number}, column {brief(key)}: {error}")
         if not values.keys() >= self._required:
             return Row(number, cells, {}, f"line {number} has no key {listed(self._target.missing(values))}: add it")
+        # Each line has its own keys, so a key can be misspelled here although another line has the right one.
+        if (unknown := self._unknown.intersection(cells)) and (absent := self._target.wanted.difference(values)):
+            problem = f"line {number} has no key {listed(sorted(absent))}, and no parameter matches {listed(sorted(unknown))}"
+            return Row(number, cells, {}, f"{problem}: correct the line, or pass --ignore-column")
         try:
             return Row(number, cells, self._target.arguments({name: each for name, each in values.items() if each is not OMIT}))
         except ArgumentsError as error:
