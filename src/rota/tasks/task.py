@@ -720,7 +720,11 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
         return self._copy_for(client)
 
     def _with_derived_fields(self, job: NewJob, args: tuple[Any, ...], kwargs: dict[str, Any], options: Options) -> NewJob:
-        """Return the job with what the task derives from a call: a record of positional arguments, and the computed keys."""
+        """Return the job with what the task derives from a call: the unique key, the fairness key and argument positions.
+
+        The payload stores arguments by name. The recorder adds to the job's context which ones were passed by position:
+        their number for a decorated function, whose wrapper could tell the difference, or their names for a Django task.
+        """
         if self._recorder is not None:
             job = self._recorder.recorded(job, args)
         if self.unique_key is not None and options.computes_key:

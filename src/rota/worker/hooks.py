@@ -37,7 +37,10 @@ _CLOSE_TIMEOUT = 5.0
 
 
 class HookThread:
-    """Runs after hooks. The thread starts with the first outcome that has a hook."""
+    """Runs after hooks. The thread starts with the first outcome that has a hook.
+
+    The dispatcher has one instance. `PermitKeeper` has another, for jobs that end after the worker has stopped.
+    """
 
     def __init__(self, app: App, store: Store, notify: Callable[[], None]) -> None:
         self._app = app

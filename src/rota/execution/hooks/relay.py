@@ -44,7 +44,10 @@ class Notice(Struct, frozen=True):
 
 
 class HookRelay:
-    """Leaves and takes notices. Used by one thread. After `StoreUnavailable`, the next call continues."""
+    """Leaves and takes notices. After `StoreUnavailable`, the next call continues.
+
+    Used by one thread: a worker's heartbeat, or an inline run that has rescued jobs.
+    """
 
     def __init__(self, store: Store, hooks: Hooks, tasks: Container[str], now: Callable[[], Micros | None]) -> None:
         self._store = store

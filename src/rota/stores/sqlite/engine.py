@@ -435,7 +435,7 @@ class FileEngine:
             except sqlite3.OperationalError as error:
                 if not error.sqlite_errorname.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")) or monotonic() > deadline:
                     raise
-            lock_waits.run_callback()
+            lock_waits.run_callback()  # lets a waiting dispatcher time out overdue jobs, one of which may hold the lock
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # jitter, not security
 
     def _fetch_one(self, statement: str) -> Row:

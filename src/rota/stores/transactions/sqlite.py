@@ -119,14 +119,15 @@ class _Trace:
         return self._transaction
 
     def _executed(self, statement: str) -> None:
+        """Note whether the statement ends the followed transaction or a savepoint. SQLite calls this for every statement."""
         self.thread = threading.get_ident()
         if self._transaction is None:
             return
         found = _ending(statement)
-        if found is None or statement.endswith(" rota_mark"):
+        if found is None or statement.endswith(" rota_mark"):  # Rota's own savepoint, which leaves earlier writes as they are
             return
         ends_savepoint, rolls_back = found.groups()
-        if ends_savepoint:  # the statement may have committed or discarded any of the jobs
+        if ends_savepoint:  # any enqueue so far may now be committed or rolled back, so report none as discarded later
             self._transaction.calls.clear()
         else:
             self._transaction.end(discarded=bool(rolls_back))

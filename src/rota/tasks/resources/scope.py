@@ -236,6 +236,10 @@ class ResourceScope:
         return transaction
 
     async def _leave(self, error: BaseException | None) -> BaseException | None:
+        """Close the resources at the end of the block, and return a new error to raise, if any.
+
+        Work that has outlived its attempt must not commit. Even if its block succeeded, the resources get an error, the veto.
+        """
         try:
             veto = None
             if error is None and self.opened:
