@@ -14,9 +14,9 @@ from rota.http.enqueue import CallOptions
 from rota.tasks.task import CALL_OPTIONS
 from rota.testing import assert_enqueued
 from support import warm
-from tasks.routes.checks import jobs_of_enqueue, wrong_cells, wrong_transactions
-from tasks.routes.senders import JOINING_ROUTES, ROUTES, SQL, Site
-from tasks.routes.table import DECLARED, DEFAULTS, EXAMPLES, PARENT
+from support.routes.checks import jobs_of_enqueue, wrong_cells, wrong_transactions
+from support.routes.senders import JOINING_ROUTES, ROUTES, SQL, Site
+from support.routes.table import DECLARED, DEFAULTS, EXAMPLES, PARENT
 
 DOCS = Path(__file__).parents[2] / "docs"
 
@@ -104,6 +104,6 @@ def test_a_job_follows_the_transaction_on_every_route(store_url):
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 def test_djangos_routes_store_the_same_job_and_follow_the_transaction(store_url):
-    command = [sys.executable, "-m", "tasks.routes.django_site", store_url]
+    command = [sys.executable, "-m", "support.routes.django_site", store_url]
     done = warm.run(command, capture_output=True, text=True, cwd=Path(__file__).parents[1])
     assert done.returncode == 0, done.stderr

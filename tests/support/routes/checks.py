@@ -12,8 +12,8 @@ from msgspec.structs import asdict
 from rota import ConfigError
 from rota._utils.clock import SECOND
 from rota.model import Filter, State, Transition
-from tasks.routes.senders import ENQUEUE, Refused, Site, run_schedules
-from tasks.routes.table import CASES, DEFAULTS, PARENT, Case, differences, refusal
+from support.routes.senders import ENQUEUE, Refused, Site, run_schedules
+from support.routes.table import CASES, DEFAULTS, PARENT, Case, differences, refusal
 
 DAY = 86_400 * SECOND
 ROUTE_FACTS = ("rota.schedule", "rota.parameters")

@@ -14,8 +14,8 @@ from django.test import override_settings
 
 import rota.django
 from rota import Rota
-from tasks.routes.checks import wrong_cells, wrong_transactions
-from tasks.routes.senders import JOINING_METHODS, METHODS, Site, clock, routes
+from support.routes.checks import wrong_cells, wrong_transactions
+from support.routes.senders import JOINING_METHODS, METHODS, Site, clock, routes
 
 URL = sys.argv[1]
 own_app = Rota(URL)
