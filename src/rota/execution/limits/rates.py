@@ -36,7 +36,7 @@ class Reservation(Struct, frozen=True):
     """The earliest time at which the job may start, from `monotonic`."""
     offset: ClockOffset = ClockOffset()
     is_scarce: bool = False
-    """Whether a rate is so slow that a missed start time must be refunded, or the job would get no other."""
+    """Whether a rate is so slow that a missed start time is worth a refund, because no later one is reserved yet."""
     slot_at: float | None = None
     """When the attempt began to run in its slot, from `monotonic`."""
     ready_at: float | None = None

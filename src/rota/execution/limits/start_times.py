@@ -16,7 +16,7 @@ from rota.codec import message_of
 from rota.errors import StoreError
 from rota.execution.limits.rates import Reservation, Units
 from rota.model import Claimed, Reserved
-from rota.rules.limits.admission import HORIZON, RETRY_HORIZON
+from rota.rules.limits.admission import HORIZON
 from rota.rules.limits.pacing import ClockOffset, tolerance
 from rota.rules.limits.partitions import Partition
 from rota.stores.fallback import extended, implements
@@ -60,7 +60,7 @@ def reservation_for(
         interval = reserved.key_intervals.get((name, key)) or max(reserved.intervals[name], spans.get(name, 0))
         is_bucket = limits.is_bucket(name)
         paid_until[name] = on_time + tolerance(interval, misses, is_bucket=is_bucket)
-        is_scarce |= interval > RETRY_HORIZON and not is_bucket
+        is_scarce |= interval > 2 * HORIZON and not is_bucket
     paid_at = reserved.starts[job.id]
     if missed is not None and missed.kept:
         paid_until |= {name: missed.paid_until[name] for name in missed.kept}
