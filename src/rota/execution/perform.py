@@ -18,7 +18,7 @@ from rota._utils.lazy_modules import LazyModule
 from rota._utils.threads import current_thread_or_task, in_new_thread, run_to_end
 from rota.codec.pending import PENDING_PREFIX
 from rota.errors import LeaseLost
-from rota.execution.attempt import LOST, MISSED, Attempt
+from rota.execution.attempt import LOST, MISSED, TIMED_OUT, Attempt
 from rota.execution.attempt_error import keep_context, keep_frames, raised_by
 from rota.execution.awaitables import check_awaited
 from rota.execution.batches.call import BatchCall
@@ -242,7 +242,8 @@ def _outcome_of_error(attempt: Attempt, error: BaseException) -> Outcome:
     outcome = conclude(attempt, end)
     if attempt.control is not None and is_wait(error):  # the next run skips the step that has lost the exception
         lost_exceptions.warn_if_lost(attempt, *attempt.control)
-    if isinstance(end, Raised) and raised_by(attempt) is end and end.error.__traceback__ is not None:
+    is_own_error = isinstance(end, Raised) and attempt.stop != TIMED_OUT and end.error.__traceback__ is not None
+    if is_own_error and raised_by(attempt) is end:
         keep_frames(attempt, error)
     else:
         clear_frames(error)
