@@ -312,7 +312,7 @@ def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) ->
 
 
 def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
-    web = flask.Flask("shop")
+    web = flask.Flask("flask_teardown")
     web.logger.disabled = True
     web.config["SQLALCHEMY_DATABASE_URI"] = sqlite_shop.url
     db = SQLAlchemy(web)
