@@ -66,16 +66,15 @@ def test_enqueue_prefers_using_to_the_task_and_the_task_to_the_defaults():
         assert jobs[f"declared {name}"] == jobs[f"using {name}"] != jobs["no option"]
 
 
-def test_none_switches_a_declared_option_off(memory):
+def test_none_switches_off_only_a_declared_key_debounce_or_delay(memory):
     jobs = jobs_of_enqueue(False)
-    kept = {"queue": "usual", "priority": 1, "max_attempts": 7, "context": {"rota.timeout": 0}}
-    assert jobs["all switched off"] == jobs["no option"] | kept
+    assert jobs["all switched off"] == jobs["defaults"]
     assert jobs["key switched off"] == jobs["no option"] | {"state": "scheduled", "due": 30_000_000}
     assert jobs["lasting key switched off"] == jobs["using key"]
     task = memory.task(name="task", delay=60, timeout=5, keep_result=True)(lambda: [current_job()._attempt.timeout])
     job = task.using(delay=None, timeout=None).enqueue()
     memory.drain()
-    assert job.result() == [None]
+    assert job.result() == [5_000_000]
     task.using(delay=None).save_schedule("0 3 * * *")
 
 

@@ -102,15 +102,15 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         key: str | None = OMITTED,
         key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
         max_attempts: int | None = None,
-        expires: float | timedelta | str | datetime | None = OMITTED,
+        expires: float | timedelta | str | datetime | None = None,
         replace: bool | None = OMITTED,
         max_delay: float | timedelta | str | None = OMITTED,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
-        timeout: float | timedelta | str | None = OMITTED,
+        timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
-        fair: object = OMITTED,
+        fair: object = None,
         metadata: Mapping[str, str] | None = None,
     ) -> Self:
         """Return this task with other options for its jobs. From `key` on, see `Task.using`; `after` takes results."""

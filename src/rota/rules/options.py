@@ -33,17 +33,12 @@ CALL_DEFAULTS = ("key", "key_until", "replace", "delay", "max_delay")
 _CALL_FIELDS = ("key", "computes_key", "key_waiting", "key_for", "replace", "delay", "max_delay")
 OMITTED: Any = UNSET
 """The default of the options of `using` that `None` switches off."""
-NO_TIMEOUT: Micros = 0
-"""The timeout of a job that has switched its task's off. Workers of 0.5.0 take it for invalid, and apply the task's."""
 _OFF: dict[str, dict[str, Any]] = {
     "key": {"key": None, "computes_key": False, "key_waiting": False, "key_for": None, "replace": False, "max_delay": None},
     "key_until": {"key_waiting": False, "key_for": None},
     "replace": {"replace": False, "max_delay": None},
     "delay": {"delay": 0},
     "max_delay": {"max_delay": None},
-    "expires": {"expires": None, "expires_at": None},
-    "timeout": {"timeout": NO_TIMEOUT},
-    "fair": {"fair": None, "computes_fair": False},
 }
 """The options that `None` switches off, each with the fields of `Options` that this sets."""
 
@@ -96,8 +91,6 @@ class Options(Struct, frozen=True, kw_only=True):
     """Sorted by name, so that equal metadata puts the items of a batch into one group."""
     computes_key: bool = False
     """Whether the task derives the key from each call, unless `key` is set."""
-    computes_fair: bool = True
-    """Whether the task's function for the fairness key applies, if it has one."""
 
     @property
     def has_key(self) -> bool:
@@ -316,10 +309,8 @@ def check_timeout(name: str, timeout: Duration) -> Micros:
 
 
 def timeout_in(context: str | None, default: Micros | None = None) -> Micros | None:
-    """Return the job's own timeout, or `None` if it is switched off. Return `default` if it is missing or cannot be read."""
+    """Return the job's own timeout, or `default` if that is missing or cannot be read."""
     seconds = TIMEOUT.read(context)
-    if seconds == NO_TIMEOUT:
-        return None
     try:
         return default if seconds is None else check_timeout("timeout", seconds)
     except ValueError:

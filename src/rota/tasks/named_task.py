@@ -114,8 +114,7 @@ class NamedTask(Configurable["NamedTask"]):
         return self._keyed(job, options), given
 
     def _keyed(self, job: NewJob, options: Options) -> NewJob:
-        if options.computes_fair:
-            job = self._client.with_declared_fair(job)
+        job = self._client.with_declared_fair(job)
         return self._client.with_declared_key(job) if options.computes_key and job.key is None else job
 
     def _new_jobs(self, calls: Calls, options: Options) -> Iterator[NewJob]:

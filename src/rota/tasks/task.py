@@ -152,21 +152,21 @@ class Configurable(Generic[U_co]):
         key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
-        expires: float | timedelta | str | datetime | None = OMITTED,
+        expires: float | timedelta | str | datetime | None = None,
         replace: bool | None = OMITTED,
         max_delay: float | timedelta | str | None = OMITTED,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
-        timeout: float | timedelta | str | None = OMITTED,
+        timeout: float | timedelta | str | None = None,
         halt: bool | None = None,
-        fair: object = OMITTED,
+        fair: object = None,
         metadata: Mapping[str, str] | None = None,
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
-        `None` switches off `key`, `key_until`, `replace`, `delay`, `max_delay`, `expires`, `timeout` or `fair`, even if the
-        task declares it. For the other options, it is the same as omitting them.
+        `None` switches off `key`, `key_until`, `replace`, `delay` or `max_delay`, even if the task declares it. For the other
+        options, it is the same as omitting them.
 
         `delay` (seconds or a `timedelta`) or `run_at` (an aware `datetime`) sets when the job is due. Raises `ConfigError` for
         an invalid option.
@@ -729,7 +729,7 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
             job = self._recorder.recorded(job, args)
         if self.unique_key is not None and options.computes_key:
             job = self.unique_key.add_to(job, args, kwargs)
-        if self.fair is not None and options.computes_fair:
+        if self.fair is not None:
             job = self.fair.add_to(job, args, kwargs)
         return job
 

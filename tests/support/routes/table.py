@@ -116,6 +116,6 @@ def differences(route, case):
     if route.kind == "schedule":
         if case.options.get("delay"):  # a run is due at its scheduled time
             fields |= {"state": "queued", "due": 0, "max_due": None}
-    elif not route.has_code and callable(case.options.get("fair")):  # for a schedule, the worker computes it
+    elif not route.has_code and callable(case.without_none().options.get("fair")):  # for a schedule, the worker computes it
         fields["fair"] = None
     return fields

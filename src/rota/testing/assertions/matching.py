@@ -162,9 +162,7 @@ class Expected:
         match self._stored_as(name):
             case "expires_at":
                 return _timestamp(self.options.expires_at)
-            case "timeout":
-                return _seconds(self.options.timeout or None)
-            case "expires" | "max_delay":
+            case "expires" | "max_delay" | "timeout":
                 return _seconds(getattr(self.options, name))
             case "delay":
                 return self.options.delay / SECOND
