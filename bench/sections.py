@@ -259,7 +259,7 @@ SECTIONS = (
         "Two workers drain a backlog. *Share* is the part of the rate reached over three seconds' quota, or six seconds.\n"
         "*Most* is the most starts in any sliding second, taken at the task's first line.\n"
         "Celery's `rate_limit` applies to each worker, so each gets half, and one prefork child.\n"
-        "The cause of its low share is not known, and may lie in these settings.\n"
+        "It prefetches one task: with more, its limiter stalls at 100/s.\n"
         "Dramatiq's jobs poll a one-second `WindowRateLimiter` every 5 ms. Its workers prefetch a second's quota.\n"
         "A distant store is behind a relay that adds at least 2 ms to each round trip.",
         "rate",

@@ -18,6 +18,7 @@ from bench.session import Measure, Session, is_rota
 SECOND = 10**9
 _PEER_SETTINGS = {
     "solo": "prefork",  # Celery's default pool
+    "100": "1",  # its prefetch: each task that waits for the limit sets a timer, and ten due timers pause its loop for a second
     "dramatiq_queue_prefetch=200": "dramatiq_queue_prefetch={rate}",  # or one worker takes all of a small backlog
 }
 
