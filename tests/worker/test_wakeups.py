@@ -14,6 +14,7 @@ from rota.model import State
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import notified, open_channel
 from rota.testing.contract.helpers import join
+from rota.worker.dispatch.dispatcher import Dispatcher
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
@@ -37,6 +38,26 @@ def test_single_jobs_start_long_before_the_poll(app: Rota) -> None:
     with working(app, **SELDOM):
         for _ in range(10):
             assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+
+
+def test_a_full_worker_on_sqlite_does_not_wake_for_each_commit(tmp_path, monkeypatch) -> None:
+    steps = []
+    step = Dispatcher._step
+    monkeypatch.setattr(Dispatcher, "_step", lambda self: steps.append(step(self)))
+    with Rota(f"sqlite:///{tmp_path}/jobs.db") as app:
+
+        @app.task(keep_result=True)
+        def commit_often() -> float:
+            steps.clear()
+            began = time.monotonic()
+            for _ in range(100):
+                commit_often.using(delay="1h").enqueue()
+                time.sleep(0.002)
+            return len(steps) / (time.monotonic() - began)
+
+        with working(app, concurrency=1, **SELDOM):
+            steps_per_second = commit_often.enqueue().wait(PATIENCE).result()
+    assert steps_per_second < 100
 
 
 class Looked:

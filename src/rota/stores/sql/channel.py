@@ -30,6 +30,8 @@ class SqlChannel:
         self._connection = database.connect()
         self.ahead = self._connection.ahead
         self.wakes_one = self._connection.wakes_one
+        self.reports_commits = database.kind == "sqlite"
+        """Whether any commit to the database may end a `wait`."""
         self._pending: deque[list[Call]] = deque()
 
     def post(

@@ -49,6 +49,8 @@ log = logging.getLogger("rota")
 
 _BATCH_DELAY = 0.005
 """The most seconds for which outcomes are collected while the channel is free and jobs are waiting for slots."""
+_BUSY_DELAY = 0.02
+"""The most seconds for which a worker without a free slot leaves the store's notifications unread."""
 _MISMATCH_DELAY = 0.2
 """Seconds between tries while the tables no longer match this version's queries."""
 _TRANSACTION_GRACE = 2.0
@@ -470,12 +472,24 @@ class Dispatcher:
         until += [at for at in (self._reconciler.again_at, self._transactional.next_at) if at is not None]
         until.append(self._shutdown.next_at() if self._shutdown.begun else self._poller.next_at())
         request = None if self._completer.pending else self._request_on_notify()
-        if channel.wait(min(until) - now, self._wakeup, request):
+        timeout = min(until) - now
+        if request is None and getattr(channel, "reports_commits", False) and not (slots.free or self._requests):
+            timeout = self._wait_for_outcomes(timeout)
+        if channel.wait(timeout, self._wakeup, request):
             self._poller.notify()
             self._poller.update()
             if request is not None:
                 self._requests.append(PendingRequest([], [], request, request.worker, self._poller.notifications, monotonic()))
         self._receive(channel)  # immediately, so that an idle worker starts its next job without delay
+
+    def _wait_for_outcomes(self, timeout: float) -> float:
+        """Sleep briefly without watching the store, and return the seconds that are left to sleep.
+
+        SQLite reports every commit, also those of this worker's own jobs. A worker without a free slot has no use for that.
+        """
+        if self._wakeup.wait(min(timeout, _BUSY_DELAY)):
+            return 0.0
+        return max(0.0, timeout - _BUSY_DELAY)
 
     def _cannot_claim(self) -> bool:
         return self._shutdown.begun or (self._poller.should_claim and self._fetcher.claim_size() <= 0)
