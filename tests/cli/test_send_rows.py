@@ -18,6 +18,7 @@ from click.testing import CliRunner, Result
 
 from cli.conftest import Call, environment, run
 from rota import Abandon, Limit, Rota
+from rota.cli.backfill.outcomes import Outcomes
 from rota.cli.group import rota
 from rota.cli.loader.options import Target
 from rota.model import Transition
@@ -56,6 +57,12 @@ def make_app(url: str, **options: Any) -> Rota:
     @app.task(name="text", keep_result=True)
     def text(phone: str, amount: float = 0, status: str | None = "new", **more: str) -> float:
         return float(phone) if phone == "nan" else amount
+
+    for name, replace in (("unique", False), ("debounced", True)):
+
+        @app.task(name=name, key=lambda document: f"document:{document}", replace=replace, keep_result=True)
+        def index(document: int, version: int) -> int:
+            return version
 
     return app
 
@@ -286,6 +293,19 @@ def test_outcomes_do_not_record_options_whose_absence_is_an_error(app: Rota) -> 
 def test_outcomes_are_not_read_in_the_format_of_the_original_file(app: Rota, option: tuple[str, str]) -> None:
     written = outcomes_of(app, 'phone\n5" é\\t\n', "text")
     assert option[0] in send(app, written, "text", *option, status=1).stderr
+
+
+@pytest.mark.parametrize(("task", "results"), [("unique", ["1", "", "3"]), ("debounced", ["", "2", "3"])])
+def test_rows_with_one_key_succeed_only_if_their_arguments_ran(app, monkeypatch, task, results) -> None:
+    rows = "document,version\n1,1\n1,2\n2,3\n"
+    write = Outcomes.write
+    monkeypatch.setattr(Outcomes, "write", lambda self: (app.drain(), write(self))[1])
+    sent = send(app, rows, task, "--wait")
+    assert f"enqueued 2 jobs of {task}; 1 row had the key" in sent.stderr
+    outcomes = [(row["status"], row["result"]) for row in csv.DictReader(io.StringIO(sent.stdout))]
+    assert outcomes == [("succeeded" if result else "duplicate", result) for result in results]
+    resumed = send(app, rows, task, "--wait", "--resume", token(sent.stderr), status=1)
+    assert [row["result"] for row in csv.DictReader(io.StringIO(resumed.stdout))] == [results[0], "", "3"]
 
 
 def test_a_dropped_result_is_no_success(app: Rota) -> None:

@@ -12,8 +12,8 @@ from rota._utils.formats import plural
 from rota.admin.jobs import Guard
 from rota.app import Rota
 from rota.cli.audit import audit
-from rota.cli.backfill.outcomes import Outcomes
-from rota.cli.backfill.runs import Run
+from rota.cli.backfill.outcomes import Outcomes, count_unsuccessful
+from rota.cli.backfill.runs import Run, Sent
 from rota.cli.backfill.source import Source, snapshot
 from rota.cli.interrupts import interruptible
 from rota.cli.output.console import echo
@@ -53,9 +53,11 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
             summary = f"checked {plural(source.total, 'row')}: would enqueue {plural(new)} of {name}{earlier}"
         else:
             run = run or Run.start(app, source.digest)
-            _enqueue(app, source, run, "stdin" if path == "-" else path)
-            unless = ", except those whose key was taken" if source.bound._task.options.has_key else ""
-            summary = f"enqueued {plural(new)} of {name}{unless}{earlier}"
+            _enqueue(app, source, run, "stdin" if path == "-" else path, wait)
+            new -= run.duplicates
+            summary = f"enqueued {plural(new)} of {name}{earlier}"
+            if run.duplicates:
+                summary += f"; {plural(run.duplicates, 'row')} had the key of an existing job"
             if wait:
                 echo(summary, err=True)
                 ctx.exit(_wait(app, source, run, as_json))
@@ -77,7 +79,7 @@ def _task(app: Rota, name: str, wait: bool) -> Task[..., Any, Any]:
     return app.tasks[name]
 
 
-def _enqueue(app: Rota, source: Source, run: Run, label: str) -> None:
+def _enqueue(app: Rota, source: Source, run: Run, label: str, wait: bool) -> None:
     skipped, name = run.done, source.bound._task.name
     if skipped == source.total:
         return
@@ -89,23 +91,28 @@ def _enqueue(app: Rota, source: Source, run: Run, label: str) -> None:
     with interruptible(how_to_resume) as guard:
         echo(f"rota: if this command is killed, repeat it with --resume {run.token(exact=False)}", err=True)
         try:
-            _insert(source, run, guard)
+            _insert(source, run, guard, wait)
         finally:
             if count := run.done - skipped:
                 with guard():
                     audit(app, "enqueue", f"enqueued {plural(count)} of task {name!r} from {label}", jobs=count)
 
 
-def _insert(source: Source, run: Run, guard: Guard) -> None:
+def _insert(source: Source, run: Run, guard: Guard, wait: bool) -> None:
     """Each chunk is built outside its transaction, which leaves SQLite's write lock to the workers meanwhile."""
     task, rows = source.bound._task, islice(enumerate(source.rows()), run.done, None)
     with progress(["enqueued"]) as show:
         while jobs := [replace(source.job(row), id=run.job_id(at)) for at, row in islice(rows, source.chunk)]:
             with guard():
                 run.is_exact = False  # an insert that raises may still have been committed
-                task.client.enqueue(jobs, None, (task.name, source.bound._options))
+                handles = task.client.enqueue(jobs, None, (task.name, source.bound._options))
                 run.done += len(jobs)
                 run.is_exact = True
+            for job, handle in zip(jobs, handles, strict=True):
+                is_duplicate = handle.id != job.id
+                run.duplicates += is_duplicate
+                if wait and (is_duplicate or job.replace):
+                    run.sent[job.id] = Sent(handle.id, hash(job.args))
             if source.total > source.chunk:
                 show("enqueued", run.done, source.total)
 
@@ -116,4 +123,4 @@ def _wait(app: Rota, source: Source, run: Run, as_json: bool) -> int:
     with interruptible(lambda: hint):
         counts = Outcomes(app, source, run, as_json).write()
     echo(", ".join(f"{count} {status}" for status, count in counts.most_common()) or "no jobs", err=True)
-    return 0 if counts[State.SUCCEEDED.value] == source.total else 1
+    return 1 if count_unsuccessful(counts) else 0

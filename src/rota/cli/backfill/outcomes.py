@@ -8,7 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from itertools import islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from rota._utils.clock import monotonic
 from rota._utils.progress_bar import ProgressBar
@@ -34,6 +34,23 @@ _EXPLAIN_AFTER = 10.0
 _MAX_READ = 200
 """The most jobs in one read. Each may have a large result."""
 _GONE = "the job was deleted before its outcome was read"
+_GONE_OR_TAKEN = f"the row's key was taken, or {_GONE}"
+_OTHER_ARGUMENTS = "the job with this row's key succeeded with other arguments"
+_MAYBE_REPLACED = "the job succeeded, but a later call may have replaced this row's arguments"
+
+
+class _Outcome(NamedTuple):
+    """The values of the columns in `OUTCOME`."""
+
+    status: str
+    result: Any
+    error: str | None
+    job_id: str
+
+
+def count_unsuccessful(counts: Counter[str]) -> int:
+    """Return how many rows are not done. A duplicate is done, because the job with its key has succeeded."""
+    return counts.total() - counts[State.SUCCEEDED.value] - counts["duplicate"]
 
 
 class Outcomes:
@@ -55,13 +72,13 @@ class Outcomes:
             write_csv([self._header([*OUTCOME, *[READ_WITH] * has_note])])
         try:
             while window := {self._run.job_id(at): row for at, row in islice(rows, min(_MAX_READ, self._source.chunk))}:
-                jobs = self._finished(list(window))
+                outcomes = self._finished(window)
                 if self._as_json:
                     write_json_lines(
-                        {"line": row.line, "row": row.cells} | self._outcome(id, jobs[id]) for id, row in window.items()
+                        {"line": row.line, "row": row.cells} | outcomes[id]._asdict() for id, row in window.items()
                     )
                 else:
-                    write_csv(self._csv_row(row, id, jobs[id], table if has_note else None) for id, row in window.items())
+                    write_csv(self._csv_row(row, outcomes[id], table if has_note else None) for id, row in window.items())
         finally:
             self._bar.close()
         return self._counts
@@ -73,29 +90,32 @@ class Outcomes:
         taken = {*source.columns, *(name for name in added if any(target.name_for(name) for target in targets))}
         return [*source.columns, *(added_name(name, taken) for name in added)]
 
-    def _csv_row(self, row: Row, id: str, job: JobRow | None, table: Rows | None) -> list[object]:
+    def _csv_row(self, row: Row, outcome: _Outcome, table: Rows | None) -> list[object]:
         note = [] if table is None else [self._read_with if table.fits_csv(row) else INEXACT]
-        return [*self._cells(row.cells), *self._outcome(id, job).values(), *note]
+        return [*self._cells(row.cells), *outcome, *note]
 
-    def _finished(self, ids: list[str]) -> dict[str, JobRow | None]:
-        """Wait until these jobs have finished or are gone."""
-        done: dict[str, JobRow | None] = {}
+    def _finished(self, rows: Mapping[str, Row]) -> dict[str, _Outcome]:
+        """Wait until the jobs of these rows have finished or are gone."""
+        ids = list(rows)
+        done: dict[str, _Outcome] = {}
         pause, is_unavailable = _MIN_POLL, False
         while True:
             try:
-                found = {job.id: job for job in self._app.store.get(ids)}
-                self._explain_delay(ids[0], found.values())
+                found = {job.id: job for job in self._app.store.get(list(set(map(self._job_id, ids))))}
+                self._explain_delay(self._job_id(ids[0]), found.values())
             except StoreUnavailable as error:  # the jobs are safe, so wait for the store
                 if not is_unavailable:
                     echo(f"rota: waiting for the store: {error}", err=True)
                 is_unavailable = True
             else:
                 for id in ids:
-                    if (job := found.get(id)) is None or job.state.final:
-                        done[id], pause, self._explain_at = job, _MIN_POLL, math.inf
-                        self._counts[self._status(job)] += 1
+                    if (job := found.get(self._job_id(id))) is None or job.state.final:
+                        done[id] = self._outcome(id, rows[id], job)
+                        self._counts[done[id].status] += 1
+                        pause = _MIN_POLL
+                        self._explain_at = math.inf
                 ids, is_unavailable = [id for id in ids if id not in done], False
-            self._bar.update(self._counts.total(), self._counts.total() - self._counts[State.SUCCEEDED.value], None)
+            self._bar.update(self._counts.total(), count_unsuccessful(self._counts), None)
             if not ids:
                 return done
             time.sleep(pause := min(pause * 1.5, _MAX_POLL))
@@ -106,18 +126,28 @@ class Outcomes:
             if {job.state in WAITING for job in jobs} == {True}:
                 echo(f"rota: no job has started yet: see rota jobs explain {first}", err=True)
 
-    def _outcome(self, id: str, job: JobRow | None) -> dict[str, Any]:
+    def _job_id(self, id: str) -> str:
+        """Return the id of a row's own job, or of the job that had its key."""
+        sent = self._run.sent.get(id)
+        return id if sent is None else sent.job_id
+
+    def _outcome(self, id: str, row: Row, job: JobRow | None) -> _Outcome:
+        options = self._source.bound._options
+        sent = self._run.sent.get(id)
         if job is None:
-            return dict(zip(OUTCOME, (self._status(job), None, _GONE, id), strict=True))
+            return _Outcome("unknown", None, _GONE_OR_TAKEN if options.has_key else _GONE, self._job_id(id))
+        if job.state is not State.SUCCEEDED:
+            return _Outcome(job.state.value, None, job.reason, job.id)
+        if sent is not None and sent.args_hash != hash(job.args):
+            return _Outcome("duplicate", None, _OTHER_ARGUMENTS, job.id)
+        if sent is None and options.replace and self._source.job(row).args != job.args:  # it was sent before `--resume`
+            return _Outcome("unknown", None, _MAYBE_REPLACED, job.id)
+        if lacks_result(self._app, job):
+            return _Outcome("no_result", None, job.reason, job.id)
         result = job.result
         if result and not self._as_json:
             result = masked_json(result, self._redactor.result(job))
-        status = self._status(job)
-        error = None if status == State.SUCCEEDED else job.reason  # a job that succeeded may keep that of an earlier attempt
-        return dict(zip(OUTCOME, (status, decode_payload(result), error, id), strict=True))
-
-    def _status(self, job: JobRow | None) -> str:
-        return "unknown" if job is None else "no_result" if lacks_result(self._app, job) else job.state.value
+        return _Outcome(job.state.value, decode_payload(result), None, job.id)
 
     def _cells(self, cells: Mapping[str, Any]) -> list[object]:
         shown = []

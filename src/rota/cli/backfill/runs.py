@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import re
 import secrets
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import NamedTuple
 
 import click
 
@@ -18,6 +19,14 @@ from rota.app import Rota
 from rota.cli.loader.options import current_time
 
 _TOKEN = re.compile(r"([0-9a-f]{1,14})-([0-9a-f]{12})-([0-9a-f]{12}):([0-9]{1,15})(\+?)")
+
+
+class Sent(NamedTuple):
+    """A row whose job may be shared with other calls of the same key."""
+
+    job_id: str
+    args_hash: int
+    """Identifies the row's arguments as they were sent. Their encoding may differ each time."""
 
 
 @dataclass
@@ -30,6 +39,10 @@ class Run:
     """The number of rows, from the first, that are known to be enqueued."""
     is_exact: bool = True
     """Whether no later row can have been enqueued."""
+    duplicates: int = 0
+    """How many rows of this process found their key taken."""
+    sent: dict[str, Sent] = field(default_factory=dict)
+    """With `--wait`, the duplicate and debounced rows of this process, by their `job_id`."""
 
     @classmethod
     def start(cls, app: Rota, digest: str) -> Run:
