@@ -72,7 +72,7 @@ def test_without_a_rate_all_limits_of_the_task_are_meant() -> None:
     ("limit", "limits", "said"),
     [
         ("partnr", limits_of("ship", rate=Limit("1/s", name="partner")), "limit='partnr' matches no limit: {}'partner'"),
-        (True, (), "limit=True matches no limit: {}none"),
+        (True, (), "limit=True matches no limit: declare a rate or a concurrency limit on ship"),
     ],
 )
 def test_a_limit_that_the_task_does_not_have_is_reported(limit: bool | str, limits: tuple[Declared, ...], said: str) -> None:

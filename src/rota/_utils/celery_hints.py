@@ -60,9 +60,13 @@ _OTHERS: dict[Place, dict[str, str]] = {
         "retries": _ATTEMPTS,
         "max_retries": _ATTEMPTS,
         "retry": "use max_attempts= for the number of attempts; only the task's declaration sets the delay between them",
+        "session": "use connection=",
+        "debounce": "use key=, replace=True and a delay",
     },
     "declaration": {
         "retries": _ATTEMPTS,
+        "debounce": "use key=, replace=True and delay=",
+        "transaction": "declare a function with @app.transaction, and call its get() in the task",
         "retry_delay": "use retry=, as in retry='10s'",
         **dict.fromkeys(("cron", "schedule", "every"), "declare the task, and then call task.schedule('0 3 * * *')"),
     },

@@ -123,7 +123,9 @@ def requested_wait(retry: Retry, attempt: int, policy: RetryPolicy, draw: float)
 
 def unmatched_limit(requested: bool | str, task: str, limits: Sequence[Declared]) -> str:
     """Return the message for a `limit=` that selects none of the task's limits."""
-    available = ", ".join(repr(limit.name) for limit in limits) or "none"
+    if not limits:
+        return f"limit={requested!r} matches no limit: declare a rate or a concurrency limit on {task}"
+    available = ", ".join(repr(limit.name) for limit in limits)
     return f"limit={requested!r} matches no limit: the limits of {task} are {available}"
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from rota import Limit, Rota, Snooze, current_job
 from rota.testing import Clock, drain_through
+from rota.worker import Worker
 from support.app_helpers import states
 
 
@@ -78,3 +79,17 @@ def test_a_snooze_with_an_unknown_limit_logs_a_warning(app: Rota, caplog: pytest
     send.enqueue_many([()] * 2)
     assert len(drain_through(app, 1)) == 2
     assert "limit='partner' matches no limit: the limits of send are 'rate of send'" in caplog.text
+
+
+def test_a_slow_connection_is_logged_only_under_a_rate_limit(memory, caplog, monkeypatch) -> None:
+    monkeypatch.setattr("rota.tasks.resources.scope._SLOW_OPEN", -1)
+
+    @memory.resource(per="job")
+    def connection():
+        yield
+
+    memory.task(name="free")(lambda: connection.get()).enqueue()
+    memory.task(name="limited", rate="10/s")(lambda: connection.get()).enqueue()
+    Worker(memory, burst=True).run()
+    [warning] = [message for message in caplog.messages if "may exceed the rate" in message]
+    assert "(limited)" in warning

@@ -150,7 +150,10 @@ def _manager_factory(function: Any) -> Callable[[], Any]:
     try:
         read_signature(function).bind()
     except TypeError as error:
-        raise ConfigError(f"{brief(function)} must take no arguments to be a resource: {error}") from None
+        raise ConfigError(
+            f"{brief(function)} must take no arguments to be a resource or a transaction ({error}): decorate a function that "
+            "yields the connection or other value, and call its get() in the task"
+        ) from None
     except ValueError:  # a built-in without a signature
         pass
     return lambda: as_context_manager(function())

@@ -9,12 +9,13 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, supp
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
+from rota._utils.clock import monotonic
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.threads import run_to_end
 from rota.errors import ResourceError
 from rota.model.control import is_continue, is_wait
 from rota.tasks.current_job import attempt_of, running_job
-from rota.tasks.resources.work import Declared, Entered, Guess, Openable, Record, Work, too_late
+from rota.tasks.resources.work import Declared, Entered, Guess, Openable, Owner, Record, Work, too_late
 
 if TYPE_CHECKING:
     import asyncio
@@ -26,6 +27,8 @@ else:
 log = logging.getLogger("rota")
 
 _selected: ContextVar[ResourceScope | None] = ContextVar("rota_resource_scope", default=None)
+_SLOW_OPEN = 1.0
+"""Seconds that a resource may take to open before a job under a rate limit logs a warning."""
 _MAX_COMMITTED = 16
 """How many of an attempt's latest transactions are checked for a use after their commit."""
 
@@ -195,6 +198,7 @@ class ResourceScope:
             raise _too_late(resource)
         if not is_transaction and (found := self._find_outside(resource)) is not None:
             return found.value
+        began = monotonic()
         manager = resource.manager()
         is_async = may_await and isinstance(manager, AbstractAsyncContextManager)
         if not (is_async or isinstance(manager, AbstractContextManager)):
@@ -205,6 +209,8 @@ class ResourceScope:
             entered = await Entered.enter(manager, is_async=is_async)
             found = Opened(entered.value, entered, self.work.guess(self.work.attempt, resource, entered.value))
         self.opened[resource] = found
+        if (seconds := monotonic() - began) > _SLOW_OPEN:
+            _warn_if_rate_limited(self.work.attempt, resource, seconds)
         if self._is_closed:
             error = _too_late(resource)
             await self.close(error)
@@ -312,6 +318,20 @@ async def keep_rate_limits(*, blocking: bool) -> None:
     job = running_job()
     if job is not None and (wait := getattr(attempt_of(job), "wait_after_resource", None)) is not None:
         await wait(blocking=blocking)
+
+
+def _warn_if_rate_limited(attempt: Owner, resource: Openable, seconds: float) -> None:
+    """Warn that jobs may bunch up. Waiting for a new start time would hold the connection that other jobs wait for."""
+    reservation = getattr(attempt, "reservation", None)
+    if reservation is not None and reservation.ready_at is not None:
+        log.warning(
+            "job %s (%s) waited %.1f s for %s after its rate limit let it start, so its calls may exceed the rate: make "
+            "those calls before get(), or enlarge the connection pool",
+            attempt.job.id,
+            attempt.job.task,
+            seconds,
+            resource.name,
+        )
 
 
 def _too_late(resource: Openable) -> ResourceError:

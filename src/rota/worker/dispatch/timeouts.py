@@ -115,7 +115,8 @@ class Timeouts:
         if reassigned is None:
             return
         log.error(
-            "%s (job %s) is still running after its timeout and cannot be stopped; %s. Use isolated=True to have it killed",
+            "%s (job %s) is still running after its timeout and cannot be stopped; %s. It can overwrite the work of its "
+            "retry, or of a later job with its key or sequence. Use isolated=True to have it killed",
             attempt.job.task,
             attempt.job.id,
             "its slot is reassigned" if reassigned else "too many jobs are hung, so it keeps its slot",
