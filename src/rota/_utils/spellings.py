@@ -29,6 +29,18 @@ def warn_of_period(text: str) -> None:
 
 
 @lru_cache(256)
+def warn_of_uneven_cost(rate: str, units: int, cost: int) -> None:
+    """Check a rate of so many units, whose jobs all have this cost. A job uses all its units when it starts."""
+    if rest := units % cost:
+        log.warning(
+            "the rate %s with cost=%d can use %d units in one period: for a strict quota, make the rate a multiple of the cost",
+            rate,
+            cost,
+            units - rest + cost,
+        )
+
+
+@lru_cache(256)
 def warn_of_zone(name: str) -> None:
     """Check the IANA name of a schedule's time zone."""
     if city := _STANDARD_TIME.get(name):

@@ -31,3 +31,11 @@ def test_each_item_of_a_batch_pays_it(app):
     index.enqueue_many([(1,)] * 4)
     app.drain()
     assert sizes == [2]
+
+
+def test_a_rate_that_is_no_multiple_of_its_cost_gets_a_warning(caplog) -> None:
+    Limit("99/m", cost=3)
+    Limit("100/m", cost=0)
+    Limit("100/m", cost=3)
+    [warning] = caplog.messages
+    assert "100/m with cost=3 can use 102 units" in warning

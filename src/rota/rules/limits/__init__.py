@@ -16,6 +16,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.signatures import read_signature
+from rota._utils.spellings import warn_of_uneven_cost
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.limits.sizes import Rate, Size, describe_size, equivalent, read_concurrency, read_rate
@@ -55,7 +56,7 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
 
     def __post_init__(self) -> None:
         read = read_rate if isinstance(self.size, str) else read_concurrency
-        read(self.size, f"Limit({brief(self.size)})")
+        size = read(self.size, f"Limit({brief(self.size)})")
         if self.key is not None:
             _parameters(self.key)
         if self.name is not None:
@@ -68,6 +69,8 @@ for example '10/m' or '1/30s'; the units are s, m, h, d and w, or seconds, minut
             _parameters(self.cost, "cost")
         elif inspect.iscoroutinefunction(self.cost) or not (self.cost is None or callable(self.cost) or is_units(self.cost)):
             raise ConfigError(f"cost={brief(self.cost)}: pass a whole number from 0 to {MAX_INT32}, or a synchronous function")
+        if isinstance(size, Rate) and isinstance(self.cost, int) and self.cost and self.burst is None:
+            warn_of_uneven_cost(str(size), size.starts, self.cost)
 
 
 def takes_arguments(cost: object) -> TypeGuard[Callable[..., int]]:
