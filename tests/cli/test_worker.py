@@ -225,6 +225,7 @@ def test_a_worker_does_not_import_what_it_does_not_use(tmp_path: Path) -> None:
     modules = set(cold.split())
     assert "rota.worker.worker" in modules
     assert not modules & {"rich", "asyncio", "psycopg", "rota.cli.demo", "rota.cli.commands.jobs.list"}
+    assert not modules & {"rota.worker.supervisor", "importlib.metadata", "html"}
 
 
 FORKED = """

@@ -14,7 +14,7 @@ from pathlib import Path
 from types import ModuleType
 
 PRELOADED = (
-    *("rota.app.app", "rota.worker.worker", "rota.cli.group", "rota.cli.commands.worker"),
+    *("rota.app.app", "rota.worker.worker", "rota.cli.group", "rota.cli.commands.worker", "rota.worker.supervisor"),
     *("rota.stores.sqlite.database", "rota.stores.postgres.store", "rota.stores.redis.store"),
 )
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import html
 import math
 import sys
 from importlib import import_module
@@ -53,6 +52,8 @@ class ProgressBar:
 
     def _draw_html(self, text: str) -> None:
         """rich draws nothing live in a notebook without ipywidgets."""
+        import html  # slow to import, and needed only in a notebook
+
         share = f' value="{self._done}" max="{self._total}"' if self._total else ""
         content = {"text/html": f"<progress{share}></progress> {html.escape(text)}", "text/plain": text}
         if self._display is None:

@@ -28,14 +28,10 @@ from rota.worker import Worker
 from rota.worker.dispatch.limits.permit_keeper import keeps_permits
 from rota.worker.shutdown import ensure_exit
 from rota.worker.startup import declared_queues
-from rota.worker.supervisor import Supervisor, SupervisorConfig
-from rota.worker.supervisor.pipe import SupervisorPipe
-from rota.worker.supervisor.requests import MissedRequests
-from rota.worker.supervisor.rolling_restart import MEASURABLE
-from rota.worker.supervisor.systemd import Announcer, Notifier
 
-if TYPE_CHECKING:  # it imports multiprocessing
+if TYPE_CHECKING:  # they import multiprocessing and subprocess, which a plain worker does not need
     from rota.execution.isolation.fork_server import ForkServer
+    from rota.worker.supervisor.pipe import SupervisorPipe
 
 log = logging.getLogger("rota")
 
@@ -330,6 +326,8 @@ def _supervisor_pipe() -> SupervisorPipe | None:
     """Return the pipe to this process's supervisor, if any. It is opened first, so that no stop request is missed."""
     if "ROTA_SUPERVISED" not in os.environ:
         return None
+    from rota.worker.supervisor.pipe import SupervisorPipe
+
     return SupervisorPipe.inherited()
 
 
@@ -341,11 +339,15 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
         pipe.share_quiet(worker._set_quiet)
         worker._on_request = pipe.requested
         if pipe.supervisor is not None:
+            from rota.worker.supervisor.requests import MissedRequests
+
             missed = MissedRequests(pipe, worker._obey)
             worker._supervised_by(pipe.supervisor)
             worker._joining, worker._on_request = missed.joining, missed.requested
         pipe.attach(worker, worker.expire_worker)
     elif "NOTIFY_SOCKET" in os.environ:
+        from rota.worker.supervisor.systemd import Announcer, Notifier
+
         worker.liveness = Announcer(Notifier())
     known = threading.enumerate()
     try:
@@ -374,6 +376,9 @@ def supervise(
     report_health: Callable[[Callable[[], Health]], None] = lambda _health: None,
 ) -> int:
     """Run the same command line in child processes until they exit, and return the exit status. Does not import the app."""
+    from rota.worker.supervisor import Supervisor, SupervisorConfig
+    from rota.worker.supervisor.rolling_restart import MEASURABLE
+
     spec, folder = app_spec(ctx) if host_loader(ctx) is None else ("", Path.cwd())
     if max_memory is not None and not MEASURABLE:
         raise click.UsageError("--max-memory: this platform does not report a process's memory use; use --max-jobs")

@@ -7,7 +7,6 @@ reported with its traceback and exit status 1.
 from __future__ import annotations
 
 import inspect
-import pkgutil
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -111,6 +110,8 @@ def _call_factory(factory: Any, module: ModuleType, attribute: str, spec: str) -
 def _describe_apps(module: ModuleType) -> str:
     names = [name for name, value in vars(module).items() if isinstance(value, Rota)]
     if not names:
+        import pkgutil
+
         submodules = [each.name for each in pkgutil.iter_modules(getattr(module, "__path__", []))]
         modules = f"; its modules: {', '.join(f'{module.__name__}.{name}' for name in submodules[:8])}" if submodules else ""
         return f"{module.__name__} has no top-level Rota app{modules}"

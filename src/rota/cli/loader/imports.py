@@ -42,7 +42,7 @@ def prepend_sys_path(folder: Path) -> None:
     """Make imports search this directory first."""
     if str(folder) not in sys.path:
         sys.path.insert(0, str(folder))
-    importlib.invalidate_caches()
+    sys.path_importer_cache.pop(str(folder), None)  # `importlib.invalidate_caches` would import `importlib.metadata`
 
 
 def _module_of_file(location: str, folder: Path, spec: str) -> tuple[Path, str]:

@@ -191,6 +191,8 @@ class Connections:
             "protocol": 2,
             "client_name": name,
         }
+        if hasattr(redis, "DriverInfo"):  # redis-py 7.2 and newer would search the installed packages for each connection
+            settings["driver_info"] = redis.DriverInfo(lib_version=redis.__version__)
         if node is None:
             settings.pop("socket_connect_timeout")
             return redis.UnixDomainSocketConnection(path=address.path, **settings)  # type: ignore[no-untyped-call, abstract]

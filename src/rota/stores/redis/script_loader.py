@@ -26,15 +26,17 @@ _NO_CODE = re.compile(r"--.*|'(?:\\.|[^'\\])*'")
 """Matches a comment or a string."""
 _DEFINITION = re.compile(r"^(?:local function|local|function) ([\w.]+(?:, \w+)*)", re.MULTILINE)
 """Matches the names that a prelude block defines: locals, and functions in tables such as `Links.load`."""
-_MEMBER = re.compile(r"\b[A-Z]\w+\.\w+")
+_CAPITAL = r"[A-Z](?<!\w.)"
+"""Matches a capital letter that begins a word. A search for a pattern that begins with a word boundary is much slower."""
+_MEMBER = re.compile(rf"{_CAPITAL}\w+\.\w+")
 """Matches the name of a function in a table."""
 _VALUE = re.compile(r"\d+|(?:base \.\. )?'[^']*'")
 """Matches an integer, a string or the name of a key."""
 _CONSTANTS = re.compile(
-    rf"^local ([A-Z_]+(?:, [A-Z_]+)*) = ((?:(?:{_VALUE.pattern})(?:, |(?= --|$)))+)(?: --.*)?$", re.MULTILINE
+    rf"\nlocal ([A-Z][A-Z_]*(?:, [A-Z][A-Z_]*)*) = ((?:(?:{_VALUE.pattern})(?:, |(?= --|$)))+)(?: --.*)?$", re.MULTILINE
 )
-"""Matches a definition of constants with such values."""
-_CONSTANT = re.compile(r"--.*|'(?:\\.|[^'\\])*'|\b[A-Z_]+\b")
+"""Matches a definition of constants with such values, and the line break before it."""
+_CONSTANT = re.compile(rf"{_NO_CODE.pattern}|{_CAPITAL}[A-Z_]*\b")
 """Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
 _STAGE = re.compile(r"^(?=-- stage: )", re.MULTILINE)
 """Matches the start of a later part of a script. A call that returns before it does not evaluate that part's prelude."""
@@ -103,7 +105,7 @@ def _inline_constants(text: str) -> str:
     for names, defined in _CONSTANTS.findall(text):
         expressions = [value if value.isdigit() else f"({value})" for value in _VALUE.findall(defined)]
         values.update(zip(names.split(", "), expressions, strict=True))
-    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _CONSTANTS.sub("", text))
+    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _CONSTANTS.sub("\n", text))
 
 
 def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:

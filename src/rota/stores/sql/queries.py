@@ -36,7 +36,7 @@ PLAIN = "plain_"
 _PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
 _NAMED = re.compile(r"^-- (name|fragment): ([\w.]+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
-_COMMENT = re.compile(r"^\s*--.*\n", re.MULTILINE)
+_COMMENT = re.compile(r"\n\s*--.*")
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
 _ABSENT: dict[object, str] = {int: "cast(null as bigint)", bool: "false"}
 _CASTS: dict[object, str] = {int: "::bigint", bool: "::boolean"}
@@ -87,7 +87,7 @@ def statements(text: str) -> list[str]:
 
     If the next line is indented or starts with `end`, the semicolon is in the body of a trigger or function and ends nothing.
     """
-    return [part for piece in _STATEMENT_END.split(_COMMENT.sub("", text)) if (part := piece.strip())]
+    return [part for piece in _STATEMENT_END.split(_without_comments(text)) if (part := piece.strip())]
 
 
 def _lists(written: Mapping[str, str]) -> dict[str, str]:
@@ -145,4 +145,9 @@ def _field_fragments(dialect: str) -> dict[str, str]:
 def _sections(text: str) -> list[tuple[str, str, str]]:
     """Return the kind, name and text of each query and fragment, without comments."""
     _, *pieces = _NAMED.split(text)
-    return list(zip(pieces[::3], pieces[1::3], (_COMMENT.sub("", piece).strip() for piece in pieces[2::3]), strict=True))
+    return list(zip(pieces[::3], pieces[1::3], map(_without_comments, pieces[2::3]), strict=True))
+
+
+def _without_comments(text: str) -> str:
+    """Drop the lines that are comments. A search for a line break is several times faster than one for `^`."""
+    return _COMMENT.sub("", f"\n{text}").strip()

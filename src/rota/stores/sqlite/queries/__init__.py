@@ -14,7 +14,7 @@ from rota.stores.base.dialect import Params, Row
 from rota.stores.sql import queries
 from rota.stores.sql.rows import as_json
 
-_LIST = re.compile(r"\bin :(\w+)")
+_LIST = re.compile(r"in(?<!\win) :(\w+)")  # a leading `\b` would slow the search, and so every program's start
 _ALL = slice(None)
 
 
