@@ -98,6 +98,7 @@ def test_options_and_constants_apply_to_every_row(app: Rota) -> None:
     assert result.stdout == "enqueued 2 jobs of count\n"
     assert [(job.queue, job.to_dict()["kwargs"]) for job in app.jobs()] == [("bulk", {"n": 7, "note": x}) for x in "ba"]
     assert "--kwargs" in send(app, numbers(1), "count", "--kwargs", '{"n": 7}', status=1).stderr
+    assert "the app has no task 'cuont'" in send(app, numbers(1), "cuont", status=2).stderr
     assert "--key describes a single job" in send(app, numbers(1), "count", "--key", "k", status=2).stderr
 
 
@@ -306,6 +307,7 @@ def test_rows_with_one_key_succeed_only_if_their_arguments_ran(app, monkeypatch,
     assert outcomes == [("succeeded" if result else "duplicate", result) for result in results]
     resumed = send(app, rows, task, "--wait", "--resume", token(sent.stderr), status=1)
     assert [row["result"] for row in csv.DictReader(io.StringIO(resumed.stdout))] == [results[0], "", "3"]
+    assert "3 were enqueued before" in resumed.stderr
 
 
 def test_a_dropped_result_is_no_success(app: Rota) -> None:
