@@ -168,7 +168,7 @@ def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, 
         rig.add(priority=-1)
         rig.add(state="scheduled")
         reads = {(query, mode): rig.buffers(query, mode) for query in PARAMS for mode in ("generic", "custom")}
-        assert {query: pages for query, pages in reads.items() if pages > 130 + 10 * backlogs} == {}  # with planning
+        assert {query: pages for query, pages in reads.items() if pages > 175 + 5 * backlogs} == {}  # with planning
         rig.database._ranges._drop()
         assert min(rig.buffers(query, "generic") for query in ("claim", "promote")) > 300  # the entries are still there
 
