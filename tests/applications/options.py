@@ -48,14 +48,15 @@ def call_defaults(spec: Options) -> Options:
 
 
 def switched_off(spec: Options, call: Options, *, follows: bool) -> Options:
-    """Return `None` for each declared option that does not go with a call."""
+    """Return the value that switches off each declared option that does not go with a call."""
     if "key" in call:
-        names = ["key_until", "replace", "max_delay"]
-    elif spec.get("key") == "debounce" and (follows or "sequence" in call):
+        key_until = "started" if call["key"] == "debounce" else "finished"
+        return {"key_until": key_until, "replace": False, "max_delay": False}
+    if spec.get("key") == "debounce" and (follows or "sequence" in call):
         names = ["key", "max_delay"]
     else:
         names = ["max_delay"] if "run_at" in call else []
-    return dict.fromkeys(names)
+    return dict.fromkeys(names, False)
 
 
 def declared_options(task: str, spec: Options, defaults: Options) -> Options:

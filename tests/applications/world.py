@@ -213,7 +213,7 @@ class World:
             values = [f"{job.value}/{index}" for index in range(2)]
             self.child_scripts.setdefault(values[0], list(job.using.get("children", ())))
             try:
-                results = current.gather(name, self.tasks["a"].using(key=None), [(value,) for value in values])
+                results = current.gather(name, self.tasks["a"].using(key=False), [(value,) for value in values])
             except JobFailed:
                 job.ended = "failed"
                 raise
@@ -329,7 +329,7 @@ class World:
         ending = using.pop("connection", None)
         options = switched_off(spec, using, follows=bool(parents)) | job_options(using, promises.clock.now)
         using = call_defaults(spec) | options | ({"delay": using["run_at"]} if "run_at" in using else {})
-        using = {name: value for name, value in using.items() if value is not None}
+        using = {name: value for name, value in using.items() if value is not None and value is not False}
         key = using.get("key")
         unfinished = {id: each for id, each in self.jobs.items() if each.task == task and each.status not in FINAL}
         lasts = {"ever": NEVER, "lately": KEYS["lately"]["key_until"]}.get(key)
@@ -399,7 +399,7 @@ class World:
         with self.app.together():
             for call in calls:
                 self.enqueue(
-                    key=None, **{name: value for name, value in call.items() if name not in ("key", "max_delay", "connection")}
+                    key=False, **{name: value for name, value in call.items() if name not in ("key", "max_delay", "connection")}
                 )
 
     def cancel(self, handle: Job[Any], job: Record) -> None:
@@ -464,7 +464,8 @@ class World:
         kind, options = timing_options(timing, self.promises.clock.now)
         value = f"tick {timing.get('name', 'default')}"
         self.promises.note_schedule(task, value, timing, using)
-        self.tasks[task].using(**dict.fromkeys(("key", "key_until", "replace")) | using).save_schedule(kind(**options), value)
+        without_key = self.tasks[task].using(key=False, key_until="finished", replace=False)
+        without_key.using(**using).save_schedule(kind(**options), value)
         listed = {(each.task, f"tick {each.name}") for each in self.app.schedules()}
         self.promises.check(listed == self.promises.schedules.keys(), "a task has one schedule of each name", None, listed)
 

@@ -202,7 +202,7 @@ async def blocking() -> None:
 @app.task
 async def parent() -> None:
     await current_job().astep("enqueue", blocking)
-    await current_job().agather("children", note.using(key=None), [("child",)])
+    await current_job().agather("children", note.using(key=False), [("child",)])
 
 async def view():
     with TestCase().assertRaisesRegex(django.core.exceptions.SynchronousOnlyOperation, "aenqueue"):

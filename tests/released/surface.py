@@ -74,17 +74,13 @@ def _member(cls: type, name: str) -> dict[str, Any]:
 
 
 def _parameters(function: Any) -> dict[str, str]:
-    """Map each name to its kind and, after `=`, its default: `...` stands for one that is no plain literal.
-
-    An omitted option of `using` keeps its value, which releases up to 0.5.0 wrote as the default `None`.
-    """
+    """Map each name to its kind and, after `=`, its default: `...` stands for one that is no plain literal."""
     described = {}
     for name, parameter in _signature(function).parameters.items():
         described[name] = parameter.kind.name.lower()
         if parameter.default is not parameter.empty:
-            default = None if parameter.default is msgspec.UNSET and function.__name__ == "using" else parameter.default
-            literal = type(default) in (type(None), bool, int, float, str)
-            described[name] += f"={default!r}" if literal else "=..."
+            literal = type(parameter.default) in (type(None), bool, int, float, str)
+            described[name] += f"={parameter.default!r}" if literal else "=..."
     return described
 
 

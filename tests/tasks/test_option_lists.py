@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from rota import Rota, TaskDefaults, current_job
+from rota import Rota, TaskDefaults
 from rota.http import option_schemas
 from rota.http.access import OPTIONS
 from rota.http.enqueue import CallOptions
@@ -66,16 +66,21 @@ def test_enqueue_prefers_using_to_the_task_and_the_task_to_the_defaults():
         assert jobs[f"declared {name}"] == jobs[f"using {name}"] != jobs["no option"]
 
 
-def test_none_switches_off_only_a_declared_key_debounce_or_delay(memory):
+def test_a_call_switches_a_declared_option_off():
     jobs = jobs_of_enqueue(False)
-    assert jobs["all switched off"] == jobs["defaults"]
+    assert jobs["computed key switched off"] == jobs["defaults"]
     assert jobs["key switched off"] == jobs["no option"] | {"state": "scheduled", "due": 30_000_000}
     assert jobs["lasting key switched off"] == jobs["using key"]
-    task = memory.task(name="task", delay=60, timeout=5, keep_result=True)(lambda: [current_job()._attempt.timeout])
-    job = task.using(delay=None, timeout=None).enqueue()
-    memory.drain()
-    assert job.result() == [5_000_000]
-    task.using(delay=None).save_schedule("0 3 * * *")
+
+
+def test_none_keeps_what_the_task_declares(memory):
+    task = memory.task(name="task", key="k", replace=True, delay=30, max_delay=300, expires=60)(lambda: None)
+    lasting = memory.task(name="lasting", key="k", key_until="1h")(lambda: None)
+    for each in (task, lasting):
+        assert each.using(**dict.fromkeys(CALL_OPTIONS))._options == each.options
+    assert task.using(max_delay=False).enqueue().row.max_due is None
+    assert task.using(key=None).enqueue().existed
+    assert not task.using(key=False).enqueue().existed
 
 
 def test_a_call_by_name_whose_fairness_key_cannot_be_computed_is_stored_without_one(memory):

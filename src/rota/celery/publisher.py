@@ -17,7 +17,6 @@ from rota.celery.message import Message
 from rota.celery.settings import Settings, client
 from rota.celery.store_errors import tolerating
 from rota.celery.values import values_at
-from rota.rules.options import without_none
 from rota.tasks.named_task import NamedTask
 
 log = logging.getLogger("rota")
@@ -70,7 +69,7 @@ def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | Non
     with _declaring:  # a declared task has its defaults without a read of the store
         if task not in rota.tasks:
             rota._own_task(_declared_elsewhere, name=task)
-    return rota.named(task).using(**without_none(queue=queue, priority=priority, timeout=timeout, max_attempts=attempts))
+    return rota.named(task).using(queue=queue, priority=priority, timeout=timeout, max_attempts=attempts)
 
 
 def save_retry(url: str, job: str, message: Message, wait: float) -> None:

@@ -23,7 +23,6 @@ from rota.django.aliases import Alias, declare, declared_tasks, get_alias
 from rota.django.config import Config
 from rota.django.framework import exception, is_task
 from rota.errors import ConfigError
-from rota.rules.options import without_none
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.runs import Timing, timing_of
@@ -158,7 +157,7 @@ def add_schedule(config: Config, name: str, task: Task[..., Any, Any]) -> None:
     try:
         if not isinstance(args, list | tuple) or not isinstance(kwargs, Mapping):
             raise ConfigError("'args' must be a list and 'kwargs' a dict")
-        bound = task.using(**without_none(queue=entry.get("queue_name"), priority=entry.get("priority"), key=entry.get("key")))
+        bound = task.using(queue=entry.get("queue_name"), priority=entry.get("priority"), key=entry.get("key"))
         task.signature.by_name(task.signature.encode(tuple(args), kwargs, task.client.max_payload))
         bound.schedule(_timing(name, entry), *args, **kwargs)
     except (ConfigError, TypeError, ValueError) as error:

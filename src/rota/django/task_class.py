@@ -33,7 +33,7 @@ from rota.errors import NotSupported
 from rota.rules.limits import ConcurrencyOption, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL
-from rota.rules.options import CALL_DEFAULTS, OMITTED, Options, Parents, apply, given_options, with_call_defaults, without_none
+from rota.rules.options import CALL_DEFAULTS, Options, Parents, apply, given_options, with_call_defaults
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import Every
 from rota.rules.settings import Keep, StrictSteps
@@ -99,12 +99,12 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         queue_name: str | None = None,
         run_after: datetime | timedelta | None = None,
         backend: str | None = None,
-        key: str | None = OMITTED,
-        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
+        key: str | Literal[False] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
         max_attempts: int | None = None,
         expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = OMITTED,
-        max_delay: float | timedelta | str | None = OMITTED,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | Literal[False] | None = None,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
@@ -118,7 +118,7 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         if isinstance(after, Iterator):  # the options are applied again at each enqueue
             job_options["after"] = list(after)
         apply(with_call_defaults(Options(), self.call_defaults), job_options)  # validate now, not at enqueue time
-        changes = without_none(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
+        changes = _without_none(priority=priority, queue_name=queue_name, run_after=run_after, backend=backend)
         return dataclasses.replace(self, job_options=job_options, **changes)
 
     def enqueue_many(self, calls: Calls) -> list[RotaTaskResult[R]]:
@@ -322,4 +322,8 @@ def declared_options(task: Any) -> dict[str, Any]:
     if not isinstance(task, RotaTask):
         return {}
     own = {name: value for name in TASK_OPTIONS if (value := getattr(task, name)) is not UNSET}
-    return without_none(name=task.job_name) | own | dict(task.call_defaults)
+    return _without_none(name=task.job_name) | own | dict(task.call_defaults)
+
+
+def _without_none(**options: Any) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if value is not None}

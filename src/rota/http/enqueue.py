@@ -34,7 +34,6 @@ from rota.http.scopes import may_follow, owned, scoped_name, scoped_options, wit
 from rota.model import JobRow, NewJob
 from rota.model.jobs import row_of_new
 from rota.rules.keys.pending_requests import KEY_PREFIX
-from rota.rules.options import without_none
 from rota.stores.fallback import extended, implements
 from rota.stores.shared.chunks import is_linked
 from rota.tasks.job import Job, not_found
@@ -337,7 +336,7 @@ def _wrong_argument(task: AnyTask, call: Call) -> str | None:
 
 
 def _with_options(context: Context, task: AnyTask, options: CallOptions) -> BoundTask[..., Any]:
-    given = without_none(**asdict(options))
+    given = {name: value for name, value in asdict(options).items() if value is not None}
     if isinstance(options.expires, str):
         with suppress(msgspec.ValidationError):  # then it is a duration
             given["expires"] = msgspec.convert(options.expires, datetime)

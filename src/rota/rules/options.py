@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, Protocol
 from uuid import UUID
 
-from msgspec import UNSET, Struct, structs
+from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_duration, to_timestamp
 from rota._utils.ids import is_id
@@ -31,16 +31,8 @@ DEFAULTS = ("queue", "priority", "max_attempts", "expires")
 CALL_DEFAULTS = ("key", "key_until", "replace", "delay", "max_delay")
 """The other options of `using` that a task may declare. Workers store the fields that they set; see `call_fields`."""
 _CALL_FIELDS = ("key", "computes_key", "key_waiting", "key_for", "replace", "delay", "max_delay")
-OMITTED: Any = UNSET
-"""The default of the options of `using` that `None` switches off."""
-_OFF: dict[str, dict[str, Any]] = {
-    "key": {"key": None, "computes_key": False, "key_waiting": False, "key_for": None, "replace": False, "max_delay": None},
-    "key_until": {"key_waiting": False, "key_for": None},
-    "replace": {"replace": False, "max_delay": None},
-    "delay": {"delay": 0},
-    "max_delay": {"max_delay": None},
-}
-"""The options that `None` switches off, each with the fields of `Options` that this sets."""
+_NO_KEY = {"key": None, "computes_key": False, "key_waiting": False, "key_for": None, "replace": False, "max_delay": None}
+"""The fields of `Options` that `key=False` sets."""
 
 _LATEST_EXPIRY: Micros = 2**53
 """The latest time that every store holds exactly, in the year 2255."""
@@ -109,31 +101,20 @@ Parents = HasId | str | Iterable[HasId | str]
 
 
 def given_options(arguments: Mapping[str, Any], names: Container[str]) -> dict[str, Any]:
-    """Return those arguments of `using` that set one of these options, or switch it off."""
-    given = {}
-    for name, value in arguments.items():
-        default = OMITTED if name in _OFF else None
-        if value is not default and name in names:
-            given[name] = value
-    return given
-
-
-def without_none(**options: Any) -> dict[str, Any]:
-    """Return the options for `using` from a source in which `None` means "not given", so that it switches nothing off."""
-    return {name: value for name, value in options.items() if value is not None}
+    """Return those arguments of `using` that set one of these options."""
+    return {name: value for name, value in arguments.items() if value is not None and name in names}
 
 
 def apply(base: Options, given: Mapping[str, Any]) -> Options:
-    """Return `base` with these options of `using` set or switched off. Raises `ConfigError` for an invalid one."""
+    """Return `base` with these options of `using` set, unless they are `None`. Raises `ConfigError` for an invalid one."""
     changes: dict[str, Any] = {}
     if given.get("delay") is not None and given.get("run_at") is not None:
         raise ConfigError("delay and run_at are both given: pass one of them")
     for name, value in given.items():
         if value is not None and name not in ("after", "when"):
             changes |= _fields(name, value)
-    for name, value in given.items():
-        if value is None:
-            changes |= _switched_off(base, name)
+    if given.get("key") is False and base.has_key:
+        changes |= _NO_KEY
     if given.get("replace") is False:
         changes.setdefault("max_delay", None)
     if given.get("after") is not None or given.get("when") is not None:
@@ -144,16 +125,6 @@ def apply(base: Options, given: Mapping[str, Any]) -> Options:
     if options.halt and options.sequence is None:
         raise ConfigError("halt=True makes the later jobs of a sequence wait if this one fails: pass a sequence with it")
     return options
-
-
-def _switched_off(base: Options, name: str) -> dict[str, Any]:
-    """Return the fields of `Options` that passing `None` for this option sets.
-
-    If `key` or `replace` is off already, no field changes, so that `apply` still refuses the options that depend on them.
-    """
-    if (name == "key" and not base.has_key) or (name == "replace" and not base.replace):
-        return {}
-    return _OFF.get(name, {})
 
 
 def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
@@ -167,7 +138,7 @@ def with_call_defaults(base: Options, declared: Mapping[str, Any]) -> Options:
             f"key={brief(key)} is no template, so all jobs of the task would share it: pass a function of the task's "
             'arguments, such as key=lambda id: f"doc:{id}"'
         )
-    options = apply(base, without_none(**given))
+    options = apply(base, given)
     if given["key_until"] is not None and not options.has_key:
         raise ConfigError("key_until says how long the unique key lasts: pass a key with it")
     return options
@@ -189,12 +160,14 @@ def changed(
 ) -> Options:
     """`apply` in its released form."""
     given = {name: value for name, value in locals().items() if name not in ("base", "more")}
-    return apply(base, without_none(**given, **more))
+    return apply(base, given | more)
 
 
 def _fields(name: str, value: Any) -> dict[str, Any]:
     """Validate an option, and return the fields of `Options` that it sets."""
     match name:
+        case "key" | "max_delay" if value is False:
+            return {name: None}
         case "queue" | "key" | "sequence":
             return {name: check_name(name, value)}
         case "priority":
@@ -334,14 +307,11 @@ def new_job(id: str, task: str, args: str, context: str | None, options: Options
 
 
 def explicit_options(before: frozenset[str], requested: Mapping[str, object]) -> frozenset[str]:
-    """Return the names of the options that are set or switched off after applying `requested`.
+    """Return the names of the options that are set after applying `requested`, in which `None` means unchanged.
 
-    `delay` and `run_at` replace each other. A delay that is switched off does not count, because it goes with any time.
+    `delay` and `run_at` replace each other.
     """
-    new = {name for name, value in requested.items() if value is not None or name in _OFF}
-    if "delay" in new and requested["delay"] is None:
-        new.remove("delay")
-        before -= {"delay"}
+    new = {name for name, value in requested.items() if value is not None}
     if "delay" in new:
         before -= {"run_at"}
     if "run_at" in new:

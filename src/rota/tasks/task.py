@@ -37,7 +37,6 @@ from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import (
     DEFAULTS,
-    OMITTED,
     Options,
     Parents,
     UserConnection,
@@ -146,15 +145,15 @@ class Configurable(Generic[U_co]):
         *,
         queue: str | None = None,
         priority: int | None = None,
-        delay: float | timedelta | str | None = OMITTED,
+        delay: float | timedelta | str | None = None,
         run_at: datetime | str | None = None,
-        key: str | None = OMITTED,
-        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = OMITTED,
+        key: str | Literal[False] | None = None,
+        key_until: Literal["finished", "started", "forever"] | float | timedelta | str | None = None,
         max_attempts: int | None = None,
         connection: UserConnection | None = None,
         expires: float | timedelta | str | datetime | None = None,
-        replace: bool | None = OMITTED,
-        max_delay: float | timedelta | str | None = OMITTED,
+        replace: bool | None = None,
+        max_delay: float | timedelta | str | Literal[False] | None = None,
         after: Parents | None = None,
         when: Literal["succeeded", "ended"] | None = None,
         sequence: str | None = None,
@@ -165,8 +164,8 @@ class Configurable(Generic[U_co]):
     ) -> U_co:
         """Return this task with different options for the jobs that it enqueues. Omitted options keep their values.
 
-        `None` switches off `key`, `key_until`, `replace`, `delay` or `max_delay`, even if the task declares it. For the other
-        options, it is the same as omitting them.
+        `None` is the same as omitting an option. To switch off what the task declares, pass `key=False`, `replace=False`,
+        `max_delay=False`, `delay=0` or `key_until="finished"`.
 
         `delay` (seconds or a `timedelta`) or `run_at` (an aware `datetime`) sets when the job is due. Raises `ConfigError` for
         an invalid option.

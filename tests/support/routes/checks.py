@@ -59,9 +59,9 @@ def with_key(case, needs_key):
 
 def fault_of(site, route, case, transaction=None):
     needs_key = route.kind == "post"
+    if not route.switches_off and case.using.get("key") is False:
+        case = replace(case, using=case.using | {"key": None})
     jobs, error = outcome(site, route, with_key(case, needs_key), transaction)
-    if not route.switches_off:
-        case = case.without_none()
     if pattern := refusal(route, case):
         if jobs or not re.search(pattern, error):
             return f"expected the refusal {pattern!r}, got {len(jobs)} jobs and {error!r}"
@@ -79,7 +79,7 @@ def jobs_of_enqueue(needs_key, switches_off=True):
     """Return the job that `enqueue` stores for each case, by the case's name."""
     jobs = {}
     with Site("memory://", {}) as plain, Site("memory://", DEFAULTS) as with_defaults:
-        for case in CASES if switches_off else map(Case.without_none, CASES):
+        for case in CASES if switches_off else map(Case.outside_python, CASES):
             [jobs[case.name]], _ = outcome(with_defaults if case.defaults else plain, ENQUEUE, with_key(case, needs_key))
     return jobs
 

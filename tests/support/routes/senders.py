@@ -104,7 +104,7 @@ class Route:
 
     @property
     def switches_off(self):
-        """Whether `None` switches an option off. Outside Python it means that the option is not given."""
+        """Whether the route can pass `key=False`."""
         return self.kind not in ("command", "file", "sql") and not self.name.startswith("http")
 
     def __str__(self):
@@ -239,7 +239,7 @@ def over_http(site, case, path, body_of):
 
 def rota_send(site, case, app, *arguments):
     flags = []
-    for name, value in msgspec.to_builtins(case.without_none().using).items():
+    for name, value in msgspec.to_builtins(case.outside_python().using).items():
         flag = name.replace("_", "-")
         if isinstance(value, bool):
             flags.append(f"--{flag}" if value else f"--no-{flag}")
@@ -254,7 +254,7 @@ def rota_send(site, case, app, *arguments):
 
 
 def from_sql(site, case):
-    case = case.without_none()
+    case = case.outside_python()
     options = "".join(f', "{name}" => %s' for name in case.using)
     site.postgres.execute(f"select rota_enqueue(%s, '[1]'{options})", [site.task(case).name, *map(str, case.using.values())])
 

@@ -44,10 +44,14 @@ class Case:
 
     @property
     def options(self):
-        return self.defaults | self.task | self.using
+        return self.defaults | self.task | {name: value for name, value in self.using.items() if value is not None}
 
-    def without_none(self):
-        return replace(self, using={name: value for name, value in self.using.items() if value is not None})
+    def outside_python(self):
+        """Return the case without `None` and `key=False`, which the command line and SQL cannot pass."""
+        using = {name: value for name, value in self.using.items() if value is not None}
+        if using.get("key") is False:
+            del using["key"]
+        return replace(self, using=using)
 
 
 _TOGETHER = ("queue", "priority", "max_attempts")
@@ -64,9 +68,9 @@ CASES = [
     Case("key over a debounce", using={"key": "k"}, task=DEBOUNCE),
     Case("debounce switched off", using={"replace": False}, task=DEBOUNCE),
     Case("delay switched off", using={"delay": 0}, task={"delay": 30}),
-    Case("all switched off", dict.fromkeys(EXAMPLES.keys() - {"delay"}), COMPUTED_KEY | {"replace": True}, DEFAULTS),
-    Case("key switched off", using={"key": None}, task=DEBOUNCE),
-    Case("lasting key switched off", using={"key_until": None}, task={"key": "k", "key_until": "1h"}),
+    Case("computed key switched off", dict.fromkeys(EXAMPLES.keys() - {"delay"}) | {"key": False}, COMPUTED_KEY, DEFAULTS),
+    Case("key switched off", using={"key": False}, task=DEBOUNCE),
+    Case("lasting key switched off", using={"key_until": "finished"}, task={"key": "k", "key_until": "1h"}),
     Case("defaults", defaults=DEFAULTS),
     Case("task over defaults", task=OVER_DEFAULTS, defaults=DEFAULTS),
     # Rota's own defaults, which a route could take for options that were not given.
@@ -79,7 +83,7 @@ SQL_PARAMETERS = {"queue", "priority", "max_attempts", "run_at", "delay", "key",
 def refusal(route, case):
     """Return a pattern for the error with which the route refuses the case, or `None` if it must store the job."""
     given = {name for name, value in case.using.items() if value is not None}
-    options = {name for name, value in case.options.items() if value}
+    options = {name for name, value in case.options.items() if value and value != "finished"}
     expires_at_a_time = isinstance(case.using.get("expires"), datetime)
     command_line = [
         (expires_at_a_time, "Invalid value for '--expires'"),
@@ -89,7 +93,7 @@ def refusal(route, case):
         "gather": [(options & {"key", "after", "sequence"}, "a gather cannot have")],
         "map": [("key" in options, "omit key|declares a key")],
         "post": [
-            ("key" in case.using.keys() - given, "post needs the key"),
+            (case.using.get("key") is False, "post needs the key"),
             (options & {"key_until", "replace", "after", "sequence"}, "key_until|replace|after|sequence"),
         ],
         "schedule": [
@@ -98,7 +102,7 @@ def refusal(route, case):
             (expires_at_a_time, "would expire at the same time"),
         ],
         "command": command_line,
-        "file": [*command_line, ("key" in given, "describes a single job")],
+        "file": [*command_line, (given & {"key", "key_until"}, "describes a single job")],
         "sql": [
             (given - SQL_PARAMETERS, "function rota_enqueue.* does not exist"),
         ],
@@ -116,6 +120,6 @@ def differences(route, case):
     if route.kind == "schedule":
         if case.options.get("delay"):  # a run is due at its scheduled time
             fields |= {"state": "queued", "due": 0, "max_due": None}
-    elif not route.has_code and callable(case.without_none().options.get("fair")):  # for a schedule, the worker computes it
+    elif not route.has_code and callable(case.options.get("fair")):  # for a schedule, the worker computes it
         fields["fair"] = None
     return fields

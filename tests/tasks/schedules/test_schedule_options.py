@@ -115,7 +115,7 @@ def test_a_key_option_that_is_given_or_switched_off_stays(deploy):
     old, new = deploy(key="old").tasks["poll"], deploy(key="new", replace=True)
     for using, expected in [
         ({"key": "own"}, ("own", False, True)),
-        ({"key": None}, (None, False, False)),
+        ({"key": False}, (None, False, False)),
         ({"key_until": "1d"}, ("new", True, False)),
     ]:
         old.using(**using).save_schedule(HOURLY, 3)

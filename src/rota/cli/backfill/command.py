@@ -22,7 +22,6 @@ from rota.cli.output.progress import progress
 from rota.codec.json_values import encode_json
 from rota.files import ReadOptions
 from rota.model import State
-from rota.rules.options import without_none
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.task import Task
 
@@ -37,7 +36,7 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
     }
     with snapshot(path) as file:
         reading = replace(ReadOptions.of(dict(ctx.params)), constants=frozenset(constants))
-        source = Source(file, reading, task.using(**without_none(**options)), constants)
+        source = Source(file, reading, task.using(**options), constants)
         source.check()
         if run is None:
             skipped = 0

@@ -101,7 +101,8 @@ class Outcomes:
         pause, is_unavailable = _MIN_POLL, False
         while True:
             try:
-                found = {job.id: job for job in self._app.store.get(list(set(map(self._job_id, ids))))}
+                job_ids = {self._job_id(id) for id in ids}
+                found = {job.id: job for job in self._app.store.get(list(job_ids))}
                 self._explain_delay(self._job_id(ids[0]), found.values())
             except StoreUnavailable as error:  # the jobs are safe, so wait for the store
                 if not is_unavailable:

@@ -26,7 +26,6 @@ from rota.codec.json_values import encode_json
 from rota.codec.typed_json import RefusedJson
 from rota.errors import ArgumentsError
 from rota.files import ReadOptions
-from rota.rules.options import without_none
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.job import Job
 
@@ -199,12 +198,12 @@ def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], opti
     task = app.tasks.get(name)
     if task is None:
         known = app.store.declared(name) is not None
-        job = app.named(name).using(**without_none(**options)).enqueue(*args, **kwargs)
+        job = app.named(name).using(**options).enqueue(*args, **kwargs)
         if not known and not job.existed:
             _warn_unknown_task(app, name)
         return job
     typed, by_name = task.signature.decode(encode_untyped(tuple(args), kwargs, app.max_payload))
-    return task.using(**without_none(**options)).enqueue(*typed, **by_name)
+    return task.using(**options).enqueue(*typed, **by_name)
 
 
 def _warn_unknown_task(app: Rota, name: str) -> None:

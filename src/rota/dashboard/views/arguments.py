@@ -15,7 +15,6 @@ from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import Transition
-from rota.rules.options import without_none
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
 
@@ -35,7 +34,7 @@ def new(page: Page) -> Response:
             args, kwargs = arguments.read_call(task, _texts(page, fields), app.max_payload)
             queue, key = (values.get(name, "").strip() or None for name in ("queue", "key"))
             priority, run_at = forms.integer(values, "priority"), forms.moment(values, "run_at")
-            job = task.using(**without_none(queue=queue, priority=priority, run_at=run_at, key=key)).enqueue(*args, **kwargs)
+            job = task.using(queue=queue, priority=priority, run_at=run_at, key=key).enqueue(*args, **kwargs)
         except _REFUSALS as error:
             problem = str(error)
         else:

@@ -222,7 +222,7 @@ class Map:
         if self.options.has_key:
             raise ConfigError(
                 f"with a key, items of {task.name}.map could share a job: omit key, or if the task declares a key, switch it "
-                "off with using(key=None)"
+                "off with using(key=False)"
             )
         if not task.keep_result and not task.signature.returns_none():
             raise ConfigError(f"{task.name}.map yields results: declare the task with keep_result=True, or with `-> None`")

@@ -144,7 +144,7 @@ def children_of(task: object, client: Enqueuer) -> Children:
     if options.has_key:
         raise ConfigError(
             f"the jobs of a gather cannot have `key`, because they must be its own: omit it for {children.task}, or if that "
-            "task declares it, switch it off with using(key=None)"
+            "task declares it, switch it off with using(key=False)"
         )
     refused = {"sequence": options.sequence, "after": options.after, "connection": connection}
     for option, value in refused.items():
