@@ -155,7 +155,7 @@ def test_a_plan_reports_what_others_are_kept_from(postgres_server: PostgresServe
 def test_each_migration_reports_whether_older_processes_may_go_on(kind: str) -> None:
     steps = queries.migrations(kind)
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
-    assert migrate.required_version(kind) == 38
+    assert migrate.required_version(kind) == 39
     sizes = dict.fromkeys(re.findall(r"create table (\w+)", "".join(text for _, _, text in steps)), 1)
     scripts = [migrate._transactional(text) for _, _, text in steps]  # a concurrent index is a step of its own
     assert not [lock for text in scripts for lock in locks(text, sizes) if lock.startswith("unknown")]

@@ -14,8 +14,8 @@ class Gate(Struct, frozen=True):
     """A version of the Redis layout."""
 
 
-LAST_RELEASE = Gate(schema=38, layout=8)
-"""0.5.0, whose workers are the oldest that may run beside these.
+LAST_RELEASE = Gate(schema=39, layout=8)
+"""0.6.0, whose workers are the oldest that may run beside these.
 
 SQL raises it in a migration, and Redis when a worker meets one of an older layout.
 The gates below therefore matter only to Redis and to custom stores.
