@@ -8,11 +8,11 @@ import signal
 from collections.abc import Iterator, Sequence
 from compileall import compile_dir
 from pathlib import Path
-from zipfile import ZipFile
 
 import pytest
 from fleet import Fleet, Program, wait_until_joined
 
+from released.sources import PRERELEASE, unpack
 from rota import Rota
 from rota.model import State
 from support.execution_log import Line, lines
@@ -23,9 +23,6 @@ from support.workers import eventually
 
 SQL = pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300), SQL]
-
-WHEEL = Path(__file__).parents[1] / "released" / "wheels" / "rota-0.1.0-py3-none-any.whl"
-"""The Rota before places of limits were noted together; `releases/build.py` makes it."""
 
 
 @pytest.fixture
@@ -38,9 +35,7 @@ def shared_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
 @pytest.fixture(scope="module")
 def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the earlier Rota in it."""
-    folder = tmp_path_factory.mktemp("earlier")
-    with ZipFile(WHEEL) as wheel:
-        wheel.extractall(folder)
+    folder = unpack(PRERELEASE, tmp_path_factory.mktemp("earlier"))
     assert compile_dir(folder, quiet=1)  # once, and not in each process
     return folder
 

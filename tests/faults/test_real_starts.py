@@ -10,12 +10,12 @@ import time
 from collections.abc import Iterator
 from itertools import accumulate
 from pathlib import Path
-from zipfile import ZipFile
 
 import pytest
 from fleet import Fleet, Program
 
-from released import HERE, RELEASES
+from released import LAST
+from released.sources import unpack
 from rota import Rota
 from support.workers import eventually, grown
 
@@ -39,10 +39,7 @@ def events(fleet: Fleet, *names: str, by: Program | None = None) -> list[tuple[f
 
 @pytest.fixture(scope="module")
 def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("release")
-    with ZipFile(*(HERE / "wheels" / RELEASES[-1]).glob("*.whl")) as wheel:
-        wheel.extractall(folder)
-    return folder
+    return unpack(LAST, tmp_path_factory.mktemp("release"))
 
 
 @pytest.mark.full(unless="redis")

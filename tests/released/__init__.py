@@ -1,8 +1,15 @@
 """Compatibility with the releases: their programs keep working, and their stores open whole.
 
-The files in `recorded/` were written by those releases (see `record.py`). Import Rota by released paths only here.
+- `recorded/*.json` is the cumulative surface: every name, signature, flag, metric and route of any release.
+- `recorded/VERSION/` has what one release wrote, such as a dump of each store. Read a file with `gzip -dc`.
+- `programs/` filled those stores, and the tests in `stores/` open them with today's code.
+- `sources/` has the code of the earlier workers that run beside today's.
+- `record.py` records a release.
+
+Import Rota by released paths only here.
 """
 
+import gzip
 import json
 import os
 import subprocess
@@ -12,13 +19,34 @@ from typing import Any
 
 HERE = Path(__file__).parent
 RECORDED = HERE / "recorded"
-RELEASES = "b9f8489", "e864245", "6d3800f4", "7e29f2da", "3b6ac7eb", "b0046ce9", "ebb6edd2", "95f2a511"
-FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH = RELEASES
+RELEASES = {
+    "0.1.0-schema11": "b9f84896",
+    "0.1.0-schema16": "e864245b",
+    "0.2.0.dev0-schema25": "6d3800f4",
+    "0.2.0.dev0-schema29": "7e29f2da",
+    "0.2.0": "3b6ac7eb",
+    "0.3.0": "b0046ce9",
+    "0.4.0": "ebb6edd2",
+    "0.5.0": "95f2a511",
+    "0.6.0": "b091882a",
+}
+"""The commit of each release, oldest first. Releases that share a version also have their SQL schema in their name."""
+FIRST, *_, LAST = RELEASES
 
 
-def recorded(name: str, release: str = FIRST) -> Any:
+def cumulative(name: str) -> Any:
+    """Load a part of the cumulative surface: `surface`, `flags` or `extras`."""
+    return json.loads((RECORDED / f"{name}.json").read_bytes())
+
+
+def recorded(name: str, release: str) -> Any:
     """Load a JSON file that a release wrote."""
-    return json.loads((RECORDED / release / f"{name}.json").read_text(encoding="utf-8"))
+    return json.loads(recorded_bytes(f"{name}.json", release))
+
+
+def recorded_bytes(file_name: str, release: str) -> bytes:
+    """Decompress a file that a release wrote."""
+    return gzip.decompress((RECORDED / release / f"{file_name}.gz").read_bytes())
 
 
 def run_module(name: str, *arguments: str, cwd: Path = HERE) -> Any:

@@ -10,11 +10,12 @@ from contextlib import chdir, closing, redirect_stdout
 from pathlib import Path
 from typing import Any
 
-from released import recorded
+from released import FIRST, recorded
 from released.dumps import load_sqlite
-from released.shop import create_app
+from released.programs.v0_1_0_schema11 import create_app
 from rota.cli import main
 
+APP = "released.programs.v0_1_0_schema11:create_app"
 MOVE = "move --from sqlite:///jobs.db --to sqlite:///new.db"
 COMMANDS = (
     "jobs",
@@ -65,8 +66,8 @@ RELEASED_MIGRATIONS = 11
 
 def run(line: str) -> dict[str, Any]:
     """Call the entry point, and return its exit status and normalised output."""
-    words = line.format(**recorded("sqlite-contents")["ids"]).split()
-    sys.argv = ["rota", *words, "--json", *([] if "sqlite:" in line else ["--app", "released.shop:create_app"])]
+    words = line.format(**recorded("sqlite-contents", FIRST)["ids"]).split()
+    sys.argv = ["rota", *words, "--json", *([] if "sqlite:" in line else ["--app", APP])]
     status = None
     with redirect_stdout(io.TextIOWrapper(io.BytesIO(), encoding="utf-8", write_through=True)) as output:
         try:
@@ -94,7 +95,7 @@ def normalised(value: Any, keys: set[str], masked: bool = False) -> Any:
 
 
 if __name__ == "__main__":
-    load_sqlite(Path.cwd())
+    load_sqlite(Path.cwd(), FIRST)
     with closing(create_app()) as app:
         app.migrate()
     outputs = {}

@@ -8,14 +8,14 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from released import FIRST, RECORDED, recorded
+from released import recorded, recorded_bytes
 
 NAMESPACE = "released"
 """The Postgres schema and the Redis prefix of the dumps."""
 
 
 @contextmanager
-def loaded(kind: str, request: Any, folder: Path, release: str = FIRST) -> Iterator[str]:
+def loaded(kind: str, request: Any, folder: Path, release: str) -> Iterator[str]:
     """Yield the URL of a release's store of this kind."""
     if kind == "sqlite":
         yield load_sqlite(folder, release)
@@ -24,18 +24,18 @@ def loaded(kind: str, request: Any, folder: Path, release: str = FIRST) -> Itera
         yield url
 
 
-def load_sqlite(folder: Path, release: str = FIRST) -> str:
+def load_sqlite(folder: Path, release: str) -> str:
     """Create `jobs.db` in the folder and return its URL."""
     with closing(sqlite3.connect(folder / "jobs.db")) as connection:
-        connection.executescript((RECORDED / release / "sqlite.sql").read_bytes().decode())  # values hold carriage returns
+        connection.executescript(recorded_bytes("sqlite.sql", release).decode())
     return f"sqlite:///{folder / 'jobs.db'}"
 
 
 @contextmanager
-def loaded_postgres(server: Any, release: str = FIRST) -> Iterator[str]:
+def loaded_postgres(server: Any, release: str) -> Iterator[str]:
     """Yield the URL of the recorded schema, and drop it afterwards."""
     with server.connect() as connection:
-        connection.execute((RECORDED / release / "postgres.sql").read_bytes())
+        connection.execute(recorded_bytes("postgres.sql", release))
     try:
         yield server.url(schema=NAMESPACE)
     finally:
@@ -44,7 +44,7 @@ def loaded_postgres(server: Any, release: str = FIRST) -> Iterator[str]:
 
 
 @contextmanager
-def loaded_redis(server: Any, release: str = FIRST) -> Iterator[str]:
+def loaded_redis(server: Any, release: str) -> Iterator[str]:
     """Yield the URL of the recorded keys, and delete them afterwards. The dump holds bytes as Latin-1 text."""
     with server.client(encoding="latin-1") as client, client.pipeline(transaction=False) as pipeline:
         for command in recorded("redis", release):

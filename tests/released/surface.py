@@ -6,6 +6,7 @@ import dataclasses
 import inspect
 import json
 from enum import Enum
+from importlib import import_module
 from inspect import Parameter
 from typing import Any
 
@@ -46,6 +47,27 @@ def fields_of(cls: type) -> list[str]:
     if dataclasses.is_dataclass(cls):
         return [field.name for field in dataclasses.fields(cls)]
     return list(getattr(cls, "__struct_fields__", getattr(cls, "_fields", ())))
+
+
+def surface_breaks(surface: dict[str, Any]) -> list[str]:
+    """List how the imported Rota would break a caller of these names, which are described by module."""
+    found = []
+    for path, names in surface.items():
+        module = import_module(path)
+        for name, old in names.items():
+            if hasattr(module, name):
+                found += breaks(old, describe(getattr(module, name)), f"{path}.{name}")
+            else:
+                found.append(f"{path}.{name} is missing")
+    return found
+
+
+def extras_breaks(old: dict[str, Any], new: dict[str, Any]) -> list[str]:
+    """List what output `new` of `extras.py` has lost or changed since `old`."""
+    found = differences({part: old[part] for part in old if part != "django"}, new)
+    for path, description in old["django"].items():
+        found += breaks(description, new["django"][path], path)
+    return found
 
 
 def breaks(old: dict[str, Any], new: dict[str, Any], path: str) -> list[str]:

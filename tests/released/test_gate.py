@@ -11,11 +11,11 @@ from contextlib import closing
 from pathlib import Path
 from subprocess import PIPE
 from typing import Any
-from zipfile import ZipFile
 
 import pytest
 
-from released import HERE
+from released import FIRST
+from released.sources import unpack
 from rota import Rota, State, current_job
 from rota._utils.clock import SECOND, machine_now
 from rota.stores import open_store
@@ -23,6 +23,8 @@ from rota.stores.base.gates import ENVELOPES, LAST_RELEASE, SIGNALS, Gate
 from rota.testing.contract.helpers import having, join
 from support.newer_schema import GO_ON, migrated
 from support.stores import fresh_url
+
+pytestmark = pytest.mark.slow
 
 SERVED = pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
 PROGRAM = """
@@ -47,10 +49,7 @@ Start = Callable[..., subprocess.Popen[str]]
 
 @pytest.fixture(scope="module")
 def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("release")
-    with ZipFile(HERE / "wheels" / "b9f8489" / "rota-0.1.0-py3-none-any.whl") as wheel:
-        wheel.extractall(folder)
-    return folder
+    return unpack(FIRST, tmp_path_factory.mktemp("release"))
 
 
 @pytest.fixture
@@ -94,7 +93,6 @@ def upgrade(app: Rota) -> None:
 
 
 @SERVED
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["plain", "limits"])
 def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, old_worker: Start, kind: str) -> None:
     wait_until_busy(old_worker(kind))
@@ -106,7 +104,6 @@ def test_an_idle_worker_claims_nothing_before_its_heartbeat_notices(app: Rota, o
 
 
 @SERVED
-@pytest.mark.slow
 @pytest.mark.full(unless="sqlite|redis")
 def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_worker: Start) -> None:
     wait_until_busy(worker := old_worker("busy"))
@@ -120,7 +117,6 @@ def test_a_busy_worker_releases_its_job_and_cannot_start_again(app: Rota, old_wo
 
 
 @SERVED
-@pytest.mark.slow
 def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app: Rota, old_worker: Start) -> None:
     wait_until_busy(worker := old_worker("busy"))
     worker.kill()
@@ -132,7 +128,6 @@ def test_the_jobs_of_a_dead_older_worker_are_rescued_when_its_lease_expires(app:
     assert app.store.workers() == []
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
     def needs(store: Any) -> int:
         return int(store._database.read("needs", {})[0][0])

@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from released import differences, recorded, run_module
+from released import FIRST, differences, recorded, run_module
 
 pytestmark = pytest.mark.slow
 
-GOLDEN = recorded("commands")
+GOLDEN = recorded("commands", FIRST)
 
 
 @pytest.fixture(scope="module")
@@ -24,7 +24,8 @@ def test_a_command_keeps_its_output(outputs: dict[str, Any], line: str) -> None:
 
 
 def test_every_released_command_with_json_output_is_recorded() -> None:
-    commands = [name.removeprefix("rota ") for name, command in recorded("flags").items() if "--json" in command["flags"]]
+    flags = recorded("flags", FIRST)
+    commands = [name.removeprefix("rota ") for name, command in flags.items() if "--json" in command["flags"]]
     assert [name for name in commands if not any(line == name or line.startswith(f"{name} ") for line in GOLDEN)] == []
 
 

@@ -4,18 +4,18 @@ import os
 import runpy
 import subprocess
 import sys
-from zipfile import ZipFile
 
 import pytest
 
-from released import HERE, RELEASES
+from released import LAST
+from released.sources import unpack
 from rota import __version__
 from rota.model.context_facts import TIMEOUT
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
-[WHEEL] = (HERE / "wheels" / RELEASES[-1]).glob("*.whl")
-OLD = WHEEL.name.split("-")[1]
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 from rota import Limit, Rota, __version__, current_job
 
@@ -37,18 +37,14 @@ def flow(other: str) -> list[str]:
 
 @pytest.fixture(scope="module")
 def release(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("release")
-    with ZipFile(WHEEL) as files:
-        files.extractall(folder)
-    return folder
+    return unpack(LAST, tmp_path_factory.mktemp("release"))
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
-@pytest.mark.slow
 def test_each_worker_runs_the_children_of_the_other_and_finishes_its_jobs(store_url, release, tmp_path):
     (tmp_path / "flows.py").write_text(PROGRAM.format(url=store_url))
     program = runpy.run_path(str(tmp_path / "flows.py"))
-    old, new = OLD, __version__
+    old, new = LAST, __version__
     command = [sys.executable, "-m", "rota", "worker", "--app", "flows:app", "--queues", "old", "--name", "old", "--lease", "6"]
     environment = os.environ | {"PYTHONPATH": str(release)}
     with program["app"] as app:
@@ -87,7 +83,6 @@ def save() -> None:
     [("sqlite", "old"), ("postgres", "new"), ("redis", "old"), ("redis", "new")],
     indirect=["store_url"],
 )
-@pytest.mark.slow
 @pytest.mark.full(unless="sqlite|redis-new")
 def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_options(store_url, release, tmp_path, saved_by):
     old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(release)}}
@@ -109,7 +104,7 @@ def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_o
     command = [sys.executable, "-m", "rota", "worker", "--app", "ticks2:app"]
     with deploy(2)["app"] as app, subprocess.Popen(command, **old) as worker:
         try:
-            check_run(app, 2, OLD)
+            check_run(app, 2, LAST)
         finally:
             worker.terminate()
     with deploy(3)["app"] as app, working(app):

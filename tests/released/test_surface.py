@@ -6,7 +6,6 @@ import pickle
 import pkgutil
 import re
 from collections.abc import Iterator
-from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -14,33 +13,21 @@ from typing import Any
 import pytest
 
 import rota
-from released import RELEASES, differences, recorded, run_module
+from released import FIRST, cumulative, differences, recorded, run_module
 from released.failures import PRIVATE, stored_name
-from released.surface import breaks, describe
+from released.surface import breaks, describe, extras_breaks, surface_breaks
 
-SURFACE = recorded("surface")
-EXCEPTIONS = recorded("exceptions")
+SURFACE = cumulative("surface")
+EXCEPTIONS = recorded("exceptions", FIRST)
 
 
 def test_each_module_has_its_names_with_compatible_signatures() -> None:
-    @cache
-    def described(path: str, name: str) -> dict[str, Any]:
-        return describe(getattr(import_module(path), name))
-
-    for release in RELEASES:
-        names = [(path, name, old) for path, module in recorded("surface", release).items() for name, old in module.items()]
-        assert [f"{path}.{name}" for path, name, _ in names if not hasattr(import_module(path), name)] == [], release
-        assert [line for path, name, old in names for line in breaks(old, described(path, name), f"{path}.{name}")] == [], (
-            release
-        )
+    assert surface_breaks(SURFACE) == []
 
 
 @pytest.mark.slow
 def test_django_names_metrics_and_routes_are_still_there() -> None:
-    new = run_module("extras")
-    for old in (recorded("extras", release) for release in RELEASES[1:]):
-        assert [line for path, each in old.pop("django").items() for line in breaks(each, new["django"][path], path)] == []
-        assert differences(old, new) == []
+    assert extras_breaks(cumulative("extras"), run_module("extras")) == []
 
 
 @pytest.mark.parametrize("path", ["rota", "rota.stores", "rota.testing"])
@@ -50,7 +37,7 @@ def test_a_star_import_has_its_names(path: str) -> None:
 
 @pytest.mark.slow
 def test_attribute_access_works_after_importing_only_the_package() -> None:
-    paths = recorded("attributes")
+    paths = recorded("attributes", FIRST)
     assert run_module("attributes", *paths) == paths
 
 
@@ -61,14 +48,13 @@ def test_names_unpickle_by_their_import_paths() -> None:
 
 
 def test_classes_pickled_by_the_release_unpickle() -> None:
-    for path, pickled in recorded("pickles").items():
+    for path, pickled in recorded("pickles", FIRST).items():
         assert pickle.loads(pickled.encode()) is pkgutil.resolve_name(path), path
 
 
 @pytest.mark.slow
 def test_commands_keep_their_flags_and_arguments() -> None:
-    flags = run_module("flags")
-    assert [line for release in RELEASES for line in differences(recorded("flags", release), flags)] == []
+    assert differences(cumulative("flags"), run_module("flags")) == []
 
 
 @pytest.mark.parametrize("path", [path for path in EXCEPTIONS if path not in PRIVATE])
