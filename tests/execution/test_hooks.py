@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+import rota
 from execution import hooked, hooked_around
 from rota import ConfigError, CurrentJob, Rota, current_job
 from support.hook_helpers import arounds, bodies, said, work
@@ -137,9 +139,7 @@ def test_a_hook_is_no_part_of_a_failures_trace(memory: Rota) -> None:
         memory.drain()
         [attempt] = job.attempts()
         assert attempt.failure is not None
-        assert [
-            line for line in attempt.failure.trace.splitlines() if line.lstrip().startswith("File") and "rota/" in line
-        ] == []
+        assert str(Path(rota.__file__).parent) not in attempt.failure.trace
         assert attempt.failure.trace.endswith("ValueError: bad")
 
 

@@ -105,6 +105,7 @@ def zone_name(zone: str | tzinfo) -> str:
     if _loads(name) and not _loads(name.swapcase()):
         return name
     known = {each.lower(): each for each in zoneinfo.available_timezones()}
+    known["localtime"] = "localtime"  # only some databases list it, and `load_zone` explains why it is refused
     wanted = name.lower().replace(" ", "_")
     if wanted not in known:
         if re.fullmatch(r"(utc|gmt)?_?[+-][\d:]+", wanted):

@@ -73,3 +73,9 @@ def test_what_cannot_be_right_is_refused_with_a_clear_error(expression: Any, opt
 def test_upcoming_needs_a_count(count: Any) -> None:
     with pytest.raises(ConfigError, match="the number of run times"):
         Cron("@daily").upcoming("2030-01-01T00:00Z", count)
+
+
+def test_localtime_is_refused_alike_where_the_zone_database_lacks_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("zoneinfo.available_timezones", lambda: {"build/etc/localtime"})
+    with pytest.raises(ConfigError, match="can differ between workers"):
+        Cron("@daily", zone="localtime")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sqlite3
 import subprocess
@@ -319,3 +320,11 @@ def test_a_transfer_lock_that_goes_while_it_is_looked_at_is_seen_or_not(
         monkeypatch.setattr(transfer_lock, "current", meanwhile)
         assert store.sealed() in (seal, None)
         assert store.sealed() is None
+
+
+@pytest.mark.parametrize("url", ["memory://", "sqlite:///jobs.db"])
+def test_an_app_that_is_dropped_unclosed_gives_no_warning(url: str, tmp_path: Path, monkeypatch, recwarn) -> None:
+    monkeypatch.chdir(tmp_path)
+    Rota(url).send("report")
+    gc.collect()
+    assert [str(warning.message) for warning in recwarn] == []

@@ -690,6 +690,7 @@ def test_jobs_wait_for_a_store_that_is_unavailable_after_the_commit(work: Work, 
         monkeypatch.setattr(work.app.store, "insert", lambda *args: fail(outages.pop()) if outages else insert(*args))
 
     assert (str(work.run(pay).status), work.found()) == ("succeeded", ([1], [1]))
+    assert outages == []
 
 
 @on_drivers("sqlite3")
@@ -718,7 +719,10 @@ def test_finish_within_keeps_its_result(work: Work) -> None:
 
 @on_drivers("sqlite3")
 def test_what_cannot_join_is_refused(work: Work) -> None:
-    other = work.app.transaction(lambda: closing(sqlite3.connect(":memory:")))
+    @work.app.transaction
+    def other():
+        with closing(sqlite3.connect(":memory:")) as connection:
+            yield connection
 
     async def pay() -> None:
         await work.order(1)

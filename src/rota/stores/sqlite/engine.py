@@ -28,6 +28,7 @@ from rota.stores.sqlite.engine_base import (
     Engine,
     check_version,
     commit,
+    connect,
     has_tables,
     is_current,
     migrate,
@@ -275,7 +276,7 @@ class FileEngine:
     def _connect(self, wal: Mapping[str, FileId | None]) -> sqlite3.Connection:
         """Open the database and its write-ahead log. `wal` is the result of `_check_pairing`."""
         with self._errors:
-            connection = sqlite3.connect(self.path, isolation_level=None, check_same_thread=False, cached_statements=256)
+            connection = connect(self.path)
             connection.execute("pragma busy_timeout = 0")
             with suppress(sqlite3.Error):  # the first read opens the log; a lasting error recurs at the next
                 connection.execute("pragma schema_version").fetchall()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from collections.abc import Callable
+from contextlib import suppress
 from operator import methodcaller
 from pathlib import Path
 from typing import Protocol, TypeVar
@@ -57,6 +58,19 @@ class Engine(Protocol):
     def health(self) -> tuple[dict[StoreWarning, str], dict[str, str | int | float]]: ...
 
     def close(self) -> None: ...
+
+
+class _Connection(sqlite3.Connection):
+    """Closes without the `ResourceWarning` of Python 3.13 and newer, because a program need not close its app."""
+
+    def __del__(self) -> None:
+        with suppress(sqlite3.ProgrammingError):  # the database could not be opened
+            self.close()
+
+
+def connect(database: Path | str) -> sqlite3.Connection:
+    """Open a connection in autocommit mode, for use by one thread at a time."""
+    return sqlite3.connect(database, isolation_level=None, check_same_thread=False, cached_statements=256, factory=_Connection)
 
 
 def commit(connection: sqlite3.Connection, func: Callable[[Cursor], T]) -> T:

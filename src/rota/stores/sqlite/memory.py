@@ -14,7 +14,7 @@ from typing import TypeVar
 from rota.model import Migration, StoreWarning
 from rota.stores.base.dialect import Params, Row
 from rota.stores.sqlite.channel import Commits
-from rota.stores.sqlite.engine_base import TEXT_FACTORY, check_version, commit, migrate, nested_write_error
+from rota.stores.sqlite.engine_base import TEXT_FACTORY, check_version, commit, connect, migrate, nested_write_error
 from rota.stores.sqlite.errors import translate
 from rota.stores.sqlite.queries import Cursor
 
@@ -43,9 +43,7 @@ class MemoryEngine:
         if self._connection is None:
             with self._lock:
                 if self._connection is None:
-                    connection = sqlite3.connect(
-                        ":memory:", isolation_level=None, check_same_thread=False, cached_statements=256
-                    )
+                    connection = connect(":memory:")
                     connection.text_factory = TEXT_FACTORY
                     script, ran = _schema()
                     connection.executescript(script)
