@@ -31,7 +31,7 @@ PLUGINS := --disable-plugin-autoload -p xdist -p timeout -p rota.testing.pytest_
 PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest $(PLUGINS) --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
-.PHONY: help docs setup demo dashboard guestbook test test-slow test-full celery-suite mutate static lock bench bench-all clean
+.PHONY: help docs setup demo dashboard guestbook test test-slow test-full new-user celery-suite mutate static lock bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -56,10 +56,14 @@ test-slow: $(WITH_SLOW) ## run the slow tests; some fetch programs from Debian a
 test-full: $(WITH_SLOW) ## run all three tiers, as a release needs
 	@$(PYTEST) --full
 
+NEW_USER_PYTHON ?= 3.14
+new-user: $(WITH_SLOW) ## run `make demo test` on a copy of the last commit, without git or root, on NEW_USER_PYTHON
+	@PYTHONPATH=tests $(BIN)/python -m support.new_user $(NEW_USER_PYTHON)
+
 celery-suite: $(WITH_SLOW) ## run Celery's integration suite on Rota and on Valkey; see `make celery-suite ARGS=--help`
 	@PYTHONPATH=tests $(BIN)/python -m celery_backend.suite $(ARGS)
 
-mutate: $(WITH_TEST) ## plant bugs in a copy of src/ and list those that the quick tests miss; see `make mutate ARGS=--help`
+mutate: $(WITH_TEST) ## plant bugs in a copy of src/ and list those that the cheap tests miss; see `make mutate ARGS=--help`
 	@PYTHONPATH=tests $(BIN)/python -m mutation $(ARGS)
 
 static: $(WITH_STATIC) ## check format, types and layers

@@ -32,13 +32,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.14"]
+        target: [test, new-user]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with:
-          python-version: ${{ matrix.python }}
-      - run: make test
+          python-version: "3.11"
+      - run: make ${{ matrix.target }}
 
   slow:
     runs-on: ubuntu-latest

@@ -58,7 +58,7 @@ def main() -> int:
 
 
 def _options() -> Namespace:
-    parser = ArgumentParser(prog="make mutate ARGS=", description="Report the planted bugs that the quick tier misses.")
+    parser = ArgumentParser(prog="make mutate ARGS=", description="Report the planted bugs that the cheap tests miss.")
     parser.add_argument("files", nargs="*", default=DEFAULT_FILES, help="patterns under src/rota")
     parser.add_argument("--sample", type=int, help="run only this many mutants, chosen at random")
     parser.add_argument("--seed", type=int, default=0, help="the seed of the sample")
@@ -112,7 +112,8 @@ def _run(scratch: Path, options: Namespace) -> int:
                 print(f"{verdict} {mutant.path}:{mutant.line} {mutant.name} ({detail})", file=console, flush=True)
 
         runner = Runner(package, mutants, options.budget, report)
-        arguments = ["-m", "not slow", "-k", options.k, "-q", "--tb=no", "--assert=plain", "--capture=sys", *tests]
+        selection = ["-m", "not slow", "--all-subjects", "-k", options.k, *tests]
+        arguments = ["-q", "--tb=no", "--assert=plain", "--capture=sys", *selection]
         with chdir(scratch), redirect_stdout(output):
             pytest.main(arguments, plugins=[runner])
     if verdicts.total() < len(mutants):

@@ -1,13 +1,22 @@
 """Every store keeps the contract. The fixture `store` brings them one by one."""
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from rota.testing.contract import StoreContract
+from support.stores import kinds, ready_url
+from support.tiers import is_quick_run
 from support.tiny_sizes import tiny_sizes
 
-QUICK_ON_POSTGRES = (
+CORE = (
+    *("claims", "plain_claims", "fences", "leases", "outcomes", "keys.unique", "limits.claims", "limits.permits"),
+    "test_an_attempt_is_either_finished_or_lost",
+    "test_claims_at_once_let_in_no_more_than_may_run",
+)
+"""The modules and tests that the quick tier runs on Postgres and Redis. On SQLite it runs every cheap case."""
+CHEAP_ON_POSTGRES = (
     *("batches", "channels", "claims", "fences", "guards", "inserts", "keys.unique", "leases", "lifetime", "logs"),
     *("limits.claims", "limits.handover", "limits.key_sizes", "limits.permits", "limits.quotas", "limits.turns"),
     *("messages.envelopes", "messages.inbox", "messages.signals", "outcomes", "plain_claims", "starts", "steps.saving"),
@@ -22,11 +31,11 @@ QUICK_ON_POSTGRES = (
     "test_sequence_goes_on_however_a_job_finishes",
     "test_the_id_of_a_different_job_is_refused",
 )
-"""The modules and tests whose first case is quick on Postgres, which costs four times as much as SQLite and shares most SQL."""
+"""The modules and tests whose first case is cheap on Postgres, which costs four times as much as SQLite and shares most SQL."""
 ALL_CASES = ("fences", "test_claim_passes_over_jobs_in_other_states", "test_outcome_is_kept_until_the_last_follower_is_gone")
 """Those of them in which each case checks another condition of a query."""
 FIRST_CASE = ("extremes", "races", "test_any_text_arrives", "test_all_goes_on_once_a_seal_is_lifted")
-"""On SQLite and Redis the contract is quick, except for the further cases of these."""
+"""On SQLite and Redis the contract is cheap, except for the further cases of these."""
 SLOW = (
     "test_a_large_turn_goes_both_ways",
     "test_a_megabyte_of_arguments_result_and_trace_is_kept",
@@ -77,29 +86,59 @@ LARGE = (
 _first_cases: dict[tuple[type, str, str], str] = {}
 
 
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """Build a test's cases only for the stores on which it may run. Building all takes seconds in each process."""
+    if "store_url" not in metafunc.fixturenames:
+        return
+    names = _names(metafunc.definition)
+    stores = ["sqlite"]
+    if not names.isdisjoint(IN_MEMORY) or metafunc.config.getoption("all_stores"):
+        stores.append("memory")
+    if _is_core(metafunc.definition) or not is_quick_run(metafunc.config):
+        stores += ["postgres", "redis"]
+    metafunc.parametrize("store_url", kinds(*stores), indirect=True)
+
+
 def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator] | None:
     """The contract ships with Rota, and so cannot carry the markers of this project's tiers.
 
-    A case that is quick with tiny sizes has its real sizes in the slow tier.
+    A case that is cheap with tiny sizes has its real sizes in the slow tier.
     """
-    names = {item.function.__module__.removeprefix("rota.testing.contract."), item.originalname}
+    names = _names(item)
     store = item.callspec.params["store_url"] if hasattr(item, "callspec") else "sqlite"
     is_first = _first_cases.setdefault((item.cls, item.originalname, store), item.name) == item.name
     if store == "postgres":
-        is_quick = not names.isdisjoint(QUICK_ON_POSTGRES if is_first else ALL_CASES)
+        is_cheap = not names.isdisjoint(CHEAP_ON_POSTGRES if is_first else ALL_CASES)
     elif store == "memory":
-        is_quick = names.isdisjoint(("races", "limits.races"))
+        is_cheap = names.isdisjoint(("races", "limits.races"))
     else:
-        is_quick = is_first or names.isdisjoint(FIRST_CASE)
+        is_cheap = is_first or names.isdisjoint(FIRST_CASE)
     runs_tiny = (is_first or not names.isdisjoint(READS)) and store != "memory" and names.isdisjoint(ONE_BATCH + LARGE)
     if item.cls is TestStores:
-        is_quick = is_quick and not runs_tiny
+        is_cheap = is_cheap and not runs_tiny
     elif not runs_tiny or (item.cls is TestTinyBytes and names.isdisjoint(BOUNDED_BY_BYTES)):
         return None
     stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))
-    if is_quick and names.isdisjoint(SLOW):
-        return [stores]
-    return [stores, pytest.mark.slow if item.cls is TestStores else pytest.mark.full]
+    if not is_cheap or not names.isdisjoint(SLOW):
+        return [stores, pytest.mark.slow if item.cls is TestStores else pytest.mark.full]
+    if store in ("postgres", "redis") and not _is_core(item):
+        return [stores, pytest.mark.slow]
+    return [stores]
+
+
+def _names(test: pytest.Function) -> set[str]:
+    """Return the names by which the lists above can refer to a test: that of its module, and its own."""
+    return {test.function.__module__.removeprefix("rota.testing.contract."), test.originalname}
+
+
+def _is_core(test: pytest.Function) -> bool:
+    return test.config.getoption("all_subjects") or not _names(test).isdisjoint(CORE)
+
+
+@pytest.fixture
+def store_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
+    with ready_url(request.param, request, tmp_path) as url:
+        yield url
 
 
 @pytest.fixture(scope="class")

@@ -14,7 +14,7 @@ import pytest
 
 from rota.testing.contract import StoreContract
 from stores import test_contract
-from support import pgbouncer, redis_versions, system_postgres, tiers
+from support import pgbouncer, redis_versions, subjects, system_postgres, tiers
 
 SAMPLE = """
 import pytest
@@ -52,9 +52,15 @@ def test_the_contracts_tiers_name_existing_modules_and_tests() -> None:
     assert [name for name in names if not (hasattr(StoreContract, name) or find_spec(f"rota.testing.contract.{name}"))] == []
 
 
+def test_the_subjects_name_existing_files() -> None:
+    folders = [*subjects.ONLY_QUICK.items(), *subjects.NOT_QUICK.items()]
+    files = [subjects.TESTS / folder / f"test_{name}.py" for folder, names in folders for name in names]
+    assert [file for file in files if not file.exists()] == []
+
+
 def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pytest.Config, monkeypatch) -> None:
     monkeypatch.setattr(pytestconfig.option, "markexpr", "not slow")
-    files = [file for file in tiers.TESTS.rglob("test_*.py") if re.search(r"(?m)^from playwright", file.read_text("utf-8"))]
+    files = [file for file in subjects.TESTS.rglob("test_*.py") if re.search(r"(?m)^from playwright", file.read_text("utf-8"))]
     assert files
     assert [file for file in files if not tiers.pytest_ignore_collect(file, pytestconfig)] == []
 
@@ -73,7 +79,7 @@ def test_the_quick_tier_collects_no_file_that_needs_a_browser(pytestconfig: pyte
 def test_markers_choose_the_stores_of_each_tier(tmp_path: Path, options: list[str], expected: str) -> None:
     (tmp_path / "test_sample.py").write_text(SAMPLE)
     command = [sys.executable, "-m", "pytest", "-p", "support.tiers", "--collect-only", "-q", *options]
-    environment = os.environ | {"PYTHONPATH": str(tiers.TESTS), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    environment = os.environ | {"PYTHONPATH": str(subjects.TESTS), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     output = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
     assert re.findall(r"::test_(\S+)", output) == expected.split()
 

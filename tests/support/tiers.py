@@ -1,4 +1,4 @@
-"""A pytest plugin that sorts tests into three tiers, by the markers `slow`, `full` and `all_stores`. See CONTRIBUTING.md."""
+"""A pytest plugin that sorts tests into three tiers, by their markers and subjects. See CONTRIBUTING.md."""
 
 from __future__ import annotations
 
@@ -9,10 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from support import subjects
 from support.fetch_guard import QUICK_TEST
 from support.redis_versions import NEWEST, VERSIONS
-
-TESTS = Path(__file__).parents[1]
 
 _SLOW_MODULE = re.compile(r"(?m)^pytestmark = (\[\s*)?pytest\.mark\.(slow|full)\b(?!\()")
 _FETCHING_FIXTURES = frozenset({"stock_postgres_server", "awkward_postgres_server", "driven"})
@@ -21,17 +20,28 @@ _FETCHING_FIXTURES = frozenset({"stock_postgres_server", "awkward_postgres_serve
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--full", action="store_true", help="add the tests marked `full`, and run quick tests on every server")
     parser.addoption("--all-stores", action="store_true", help="run each test on every store that its fixtures offer")
+    parser.addoption("--all-subjects", action="store_true", help="count the cheap tests of every subject as quick")
+
+
+def is_quick_run(config: pytest.Config) -> bool:
+    return config.getoption("markexpr") == "not slow"
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Spare the quick tier the import of files whose first marker is `slow` or `full`, and of folders of those."""
-    if config.getoption("markexpr") != "not slow" or collection_path.name == "__pycache__":
+    """Spare the quick tier the import of files that have no quick test, and of folders of those."""
+    if not is_quick_run(config) or collection_path.name == "__pycache__":
         return None
     if collection_path.is_dir():
         files = list(collection_path.rglob("test_*.py"))
     else:
         files = [collection_path] if collection_path.match("test_*.py") else []
-    return (bool(files) and all(_SLOW_MODULE.search(file.read_text("utf-8")) for file in files)) or None
+    return (bool(files) and all(_is_slow_file(file, config) for file in files)) or None
+
+
+def _is_slow_file(file: Path, config: pytest.Config) -> bool:
+    if not _has_quick_subject(file, config):
+        return True
+    return _SLOW_MODULE.search(file.read_text("utf-8")) is not None
 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` deselects
@@ -78,7 +88,13 @@ def _tier(item: pytest.Item, every_store: bool) -> str | None:
             return None if named & {"slow", "full"} else "full"
     if words & {"postgres", "redis"} and "request" in fixtures and not any(options.get("quick") for options in stores):
         named.add("slow")
+    if not _has_quick_subject(item.path, item.config):
+        named.add("slow")
     return next((tier for tier in ("full", "slow") if tier in named), "quick")
+
+
+def _has_quick_subject(file: Path, config: pytest.Config) -> bool:
+    return config.getoption("all_subjects") or subjects.is_quick(file)
 
 
 def _applies(marker: pytest.Mark, case: str | None) -> bool:
