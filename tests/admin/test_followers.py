@@ -13,7 +13,7 @@ from stores.test_features import Without
 from support.app_helpers import states
 from support.workflows import Flow
 
-pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 def test_followers_are_revived_through_all_levels_parents_first(app: Rota) -> None:

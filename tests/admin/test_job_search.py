@@ -11,7 +11,7 @@ from rota._utils.ids import new_id
 from support.app_helpers import claimed
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 STRANGE = ("nonsense", "", "0", "a" * 500, "\0", "\ud800", "%", "'; drop table rota_jobs; --", "null", "{}", 7, None)
 """What can be no id."""

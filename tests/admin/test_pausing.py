@@ -13,7 +13,7 @@ from rota.admin.health.problems.kinds import ProblemKind
 from support.app_helpers import claimed
 from support.apps import Clock
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from rota.errors import ConfigError
 from rota.tasks.redaction.values import Redactor
 from support.apps import app, memory
 
-pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
+pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 __all__ = ["app", "memory"]
 

@@ -101,6 +101,13 @@ def tiny_sizes(profile: Profile) -> Iterator[None]:
         _forget_texts()
 
 
+@pytest.fixture(scope="module")
+def tiny_counts() -> Iterator[None]:
+    """Run a file's tests with batches and pages of two. Name it in `pytestmark`, because it lasts until the file ends."""
+    with tiny_sizes("counts"):
+        yield
+
+
 @cache
 def sources() -> dict[str, str]:
     """Return the text of each source file, by its path in the package."""

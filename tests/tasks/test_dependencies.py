@@ -11,7 +11,7 @@ from rota import Abandon, ArgumentsError, ConfigError, JobFailed, JobNotFound, L
 from rota._utils.ids import new_id
 from support.workers import working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 @dataclass

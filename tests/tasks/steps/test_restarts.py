@@ -15,7 +15,7 @@ from rota.admin.bulk import BulkChange, Change
 from rota.model import Transition
 from stores.test_features import Without
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 class Orders:

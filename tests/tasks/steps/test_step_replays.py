@@ -14,7 +14,7 @@ from rota import Abandon, JobFailed, Retry, Snooze, current_job
 from rota.admin.steps.waits import steps_of
 from support.workers import eventually, working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 def run_to_end(app, job):

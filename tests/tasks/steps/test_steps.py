@@ -10,7 +10,7 @@ import pytest
 from rota import Abandon, JobFailed, Rota, current_job
 from support.workers import working
 
-pytestmark = pytest.mark.all_stores
+pytestmark = [pytest.mark.all_stores, pytest.mark.usefixtures("tiny_counts")]
 
 
 def declare_square(app, broken=()):
