@@ -37,7 +37,9 @@ def start(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Start]:
     shutil.copy(Path(__file__).parent / "smoke" / "windows_shop.py", folder)
     with ExitStack() as stack:
         database = stack.enter_context(fresh_database("postgres", request, tmp_path))
-        database = stack.enter_context(FaultProxy.before(database)).url  # Wine has no Unix sockets
+        proxy = stack.enter_context(FaultProxy.before(database))  # Wine has no Unix sockets
+        proxy.expects_fault = False
+        database = proxy.url
         # Under Wine, Python cannot write to the files in which pytest captures output.
         output = stack.enter_context(subprocess.Popen(["cat"], stdin=subprocess.PIPE)).stdin
         python = stack.enter_context(windows_python(tmp_path / "wine"))
@@ -64,6 +66,7 @@ def test_the_demo_and_workers_run_and_stop(start: Start, tmp_path: Path, request
 
     for kind, raising in (("postgres", None), ("redis", "SIGBREAK")):
         with fresh_url(kind, request, tmp_path) as url, FaultProxy.before(url) as proxy, Rota(url) as app:
+            proxy.expects_fault = False
             job = app.send("windows_shop.linger", raising)
             worker = start(*WORKER, store=proxy.url)
             eventually(lambda job=job: job.refresh().attempt, within=180)

@@ -254,7 +254,10 @@ def wait_out_a_lock(server: PostgresServer, url: str, *calls: Callable[[], objec
 
 
 @pytest.mark.parametrize("kind", ["postgres", "pgbouncer"])
-def test_enqueues_wait_for_a_lock_beyond_the_timeout(proxied: Rota, url: str, postgres_server: PostgresServer) -> None:
+def test_enqueues_wait_for_a_lock_beyond_the_timeout(
+    proxied: Rota, proxy: FaultProxy, url: str, postgres_server: PostgresServer
+) -> None:
+    proxy.expects_fault = False
     eventually(proxied.stats)
     wait_out_a_lock(postgres_server, url, lambda: ENQUEUES["one"](proxied), lambda: ENQUEUES["many"](proxied))
     assert proxied.stats().states[State.QUEUED] == 501
@@ -291,6 +294,7 @@ def test_ctrl_c_cancels_a_bulk_insert_that_waits_for_a_lock(
 def test_a_worker_waits_for_a_lock_beyond_the_timeout(
     app: Rota, proxied: Rota, proxy: FaultProxy, url: str, postgres_server: PostgresServer
 ) -> None:
+    proxy.expects_fault = False
     with working(proxied, poll=0.1):
         succeeds(app)
         [channel] = links_of(proxy, "channel")

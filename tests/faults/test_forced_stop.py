@@ -51,6 +51,8 @@ def test_an_idle_worker_gives_up_while_a_busy_one_still_releases_its_job(
                 worker.request_stop(600)
                 worker.request_stop(0)
             eventually(lambda: idle._watchdog.gave_up)
+            assert dead.happened.wait(PATIENCE)
+            assert late.happened.wait(PATIENCE)
             late.restore()
             assert idle.wait(PATIENCE)
             assert busy.wait(PATIENCE)

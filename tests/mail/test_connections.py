@@ -53,13 +53,17 @@ def test_an_idle_connection_is_closed(mailer: MakeMailer) -> None:
 def test_no_thread_to_close_idle_connections_fails_no_message(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
     """As at a limit of processes, or while a program ends: the letter has arrived, and to say it failed would send another."""
 
-    def none_left(_timer: threading.Timer) -> None:
+    refused: list[threading.Timer] = []
+
+    def none_left(timer: threading.Timer) -> None:
+        refused.append(timer)
         raise RuntimeError("can't start new thread")
 
     monkeypatch.setattr(threading.Timer, "start", none_left)
     with odd() as server:
         assert mailer(server.url).deliver(letter()).accepted == ("ada@example.org",)
         eventually(lambda: server.open == 0)
+    assert refused
 
 
 def test_a_connection_that_went_while_it_lay_idle_costs_no_attempt(mailer: MakeMailer) -> None:

@@ -29,6 +29,32 @@ Observer = Callable[["Link", str, Callable[..., Any], tuple[Any, ...]], Any]
 """Makes a call on the store. It gets the link, the method's name, the method and its positional arguments."""
 
 
+class Script:
+    """A fault that a test injects into a link. The test fails unless the fault happens.
+
+    `decide` returns the extra seconds for the "requests" or "replies" of a store method, or `None` to lose the message. A
+    delay, a loss and an exception count as the fault. A function that injects any other fault sets `happened` itself.
+    """
+
+    def __init__(self, decide: Callable[[str, str], float | None]) -> None:
+        self.decide = decide
+        self.happened = False
+
+    def __call__(self, call: str, message: str) -> float | None:
+        try:
+            extra = self.decide(call, message)
+        except BaseException:
+            self.happened = True
+            raise
+        if extra != 0:
+            self.happened = True
+        return extra
+
+
+injected: list[Script] = []
+"""The scripts of the running test."""
+
+
 class Link:
     """One process's `Store`. Every call goes to the real store, unless its request is lost."""
 
@@ -40,8 +66,7 @@ class Link:
         self.ahead = kernel.random.choice((1, 2))
         self.on_reply: Callable[[object, float], None] = lambda result, took: None
         """Called with each result, and with the seconds since the store produced it."""
-        self.script: Callable[[str, str], float | None] = lambda call, message: 0.0
-        """Returns the extra seconds for "requests" or "replies" of a store method, or `None` to lose the message."""
+        self._script: Script | None = None
         self.observer = observer
         self.counts = counts
         self.channels: list[Channel] = []
@@ -63,6 +88,15 @@ class Link:
     def close(self) -> None:
         pass
 
+    def inject(self, decide: Callable[[str, str], float | None]) -> Script:
+        """Pass every message to a new script, until the next `inject` or `restore`."""
+        self._script = Script(decide)
+        injected.append(self._script)
+        return self._script
+
+    def restore(self) -> None:
+        self._script = None
+
     def freeze(self, seconds: float) -> None:
         self.counts["stalls"] += 1
         self.process.frozen_until = max(self.process.frozen_until, self.kernel.now + seconds)
@@ -81,7 +115,8 @@ class Link:
     def travel(self, call: str, message: str) -> bool:
         """Wait while a message is under way, and return whether it arrives."""
         draw, weather = self.kernel.random.random, self.weather
-        extra, connection = self.script(call, message), self.connection
+        extra = 0.0 if self._script is None else self._script(call, message)
+        connection = self.connection
         seconds = weather.latency * (0.5 + draw()) + (extra or 0.0)
         if draw() < weather.late:
             self.counts[f"late {message}"] += 1

@@ -39,7 +39,7 @@ class Save:
         def charge() -> int:
             self.calls += 1
             began.append(self.kernel.now)
-            link.script = lambda call, message: None if fault(call, message, self.kernel.now - began[0]) else 0.0
+            link.inject(lambda call, message: None if fault(call, message, self.kernel.now - began[0]) else 0.0)
             return 7
 
         @self.app.task
@@ -49,7 +49,7 @@ class Save:
                 end = "saved"
             except Halt as halt:
                 end = "stopped" if halt.error is None else type(halt.error).__name__
-            link.script = lambda call, message: 0.0
+            link.restore()
             ends.append((end, self.kernel.now - began[0]))
 
         def main() -> None:

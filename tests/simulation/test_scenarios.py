@@ -101,6 +101,7 @@ def test_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
             world.start_worker(1)
             if fault == "freeze":
                 victim.freeze(2 * LEASE)
+                injected.happened = True
             elif fault == "outage":
                 victim.cut_until = world.kernel.now + 2 * LEASE - 1
             return {"freeze": 0.0, "outage": 2 * LEASE, "loss": None}[fault]
@@ -108,7 +109,7 @@ def test_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
         messages = count()
         world.enqueue(kind, 0.01)
         victim = world.start_worker(1)
-        victim.script = script
+        injected = victim.inject(script)
         world.kernel.sleep(2 * LEASE + 0.5)
         world.settle()
 
@@ -122,11 +123,12 @@ def test_a_job_that_was_rescued_before_the_record_of_its_start_runs_once() -> No
             if (call, message) == ("record_starts", "requests") and not world.app.store.attempts(id):
                 world.app.store.expire(world.workers[link].id)  # as after a failover, the worker has no reason for doubt
                 world.app.store.lost(1)
+                injected.happened = True
             return 0.0
 
         id = world.enqueue("once", 0)
         link = world.start_worker(1)
-        link.script = script
+        injected = link.inject(script)
         world.settle()
         assert [run.claim for run in world.promises.runs] == [2]
 
@@ -147,7 +149,7 @@ def test_a_lease_counts_from_the_request_and_not_from_its_reply(renewal: str) ->
         if renewal == "rejoin":
             world.kernel.sleep(0.1)
             world.app.store.leave(world.workers[link].id)
-        link.script = script
+        link.inject(script)
         world.wait_until(lambda: renewals)
         world.start_worker(1)
         world.kernel.sleep(LEASE - 0.3)
@@ -166,7 +168,7 @@ def test_a_claim_that_outlives_its_connection_is_released() -> None:
         for _ in range(2):
             world.enqueue("plain", 4 * LEASE)
         link = world.start_worker(1)
-        link.script = lambda call, message: next(delays, 0.0) if call == "finish" else 0.0
+        link.inject(lambda call, message: next(delays, 0.0) if call == "finish" else 0.0)
         world.settle()
 
     worlds = [World("plain", seed) for seed in range(6)]
@@ -178,7 +180,7 @@ def test_a_claim_that_outlives_its_connection_is_released() -> None:
 def test_a_later_reconciliation_spares_the_jobs_of_a_pending_claim() -> None:
     def scenario(world: World) -> None:
         link = world.start_worker(1)
-        link.script = lambda call, message: next(delays, 0.3) if (call, message) == ("finish", "replies") else 0.0
+        link.inject(lambda call, message: next(delays, 0.3) if (call, message) == ("finish", "replies") else 0.0)
         delays = iter([None])  # the worker reconciles now, and again after five seconds
         world.kernel.sleep(4.9)
         world.enqueue("plain", 0)
@@ -427,7 +429,7 @@ def test_a_worker_that_the_store_shuts_out_still_writes_the_outcome_of_its_runni
         def script(call: str, message: str) -> float:
             if call == "queues":
                 assert not world.promises.runs[0].returned
-                link.script = lambda call, message: 0.0
+                link.restore()
                 raise SchemaMismatch("the tables are newer")
             return 0.0
 
@@ -435,7 +437,7 @@ def test_a_worker_that_the_store_shuts_out_still_writes_the_outcome_of_its_runni
         id = world.enqueue("timed", 0.45)  # it ignores the stop request
         await_starts(world, 1, by=link)
         world.kernel.sleep(0.1)
-        link.script = script
+        link.inject(script)
         world.app.pause("other")
         world.app.resume("other")  # wakes the worker, which finds no job and looks for queues
         world.kernel.sleep(2)

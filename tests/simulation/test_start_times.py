@@ -55,7 +55,7 @@ def test_slow_records_of_starts_cause_no_burst_and_waste_few_start_times(
 
         delays = iter([usual, usual, third])
         ids = [world.enqueue("once", 0) for _ in range(10)]
-        world.start_worker(8).script = script
+        world.start_worker(8).inject(script)
         world.settle()
         runs = world.promises.runs
         assert sorted(run.id for run in runs) == sorted(ids)
@@ -80,7 +80,7 @@ def test_a_rate_that_equals_the_quota_keeps_it_and_uses_it(
         for _ in range(quota + min(quota, 30)):
             world.enqueue("once", 0)
         for _ in range(2):
-            world.start_worker(8).script = script
+            world.start_worker(8).inject(script)
         world.kernel.sleep(period)
         world.settle()
         starts = [run.at for run in world.promises.runs]

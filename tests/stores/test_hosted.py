@@ -117,6 +117,7 @@ def test_an_enqueue_leaves_a_connection_to_a_former_redis_primary(redis_server):
 
 def test_a_process_that_only_enqueues_changes_no_setting(postgres_server):
     with proxied(postgres_server) as proxy:
+        proxy.expects_fault = False
         with Rota(proxy.url) as app:
             app.migrate()
         eventually(lambda: not proxy.links)

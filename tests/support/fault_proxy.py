@@ -20,7 +20,8 @@ _KEPT = 1 << 20
 class Link:
     """One client's connection through the proxy."""
 
-    def __init__(self, client: socket.socket, server: socket.socket) -> None:
+    def __init__(self, client: socket.socket, server: socket.socket, happened: threading.Event) -> None:
+        self._happened = happened
         self._ends = (client, server)
         self._open = {"requests": threading.Event(), "replies": threading.Event()}
         self._cut = threading.Event()
@@ -57,11 +58,8 @@ class Link:
 
     def cut(self) -> None:
         """Disconnect both sides, and discard what was held back."""
-        self._cut.set()
-        for end in self._ends:
-            with suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
-        self.restore()
+        self._happened.set()
+        self._disconnect()
 
     @property
     def closed(self) -> bool:
@@ -72,8 +70,15 @@ class Link:
         for thread in self._threads:
             thread.start()
 
+    def _disconnect(self) -> None:
+        self._cut.set()
+        for end in self._ends:
+            with suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)
+        self.restore()
+
     def _close(self) -> None:
-        self.cut()
+        self._disconnect()
         for thread in self._threads:
             thread.join()
         for end in self._ends:
@@ -86,20 +91,23 @@ class Link:
                     self.sent += data[: _KEPT - len(self.sent)]
                     self.on_request(data)
                     if (rejection := self._rejection) is not None:
+                        self._happened.set()
                         source.sendall(rejection[0])
                         if rejection[1]:
                             break
                         continue
+                if self._delay or not self._open[direction].is_set():
+                    self._happened.set()
                 self._cut.wait(self._delay)
                 self._open[direction].wait()
                 target.sendall(data)
         for gate in self._open.values():
             gate.wait()  # silence also hides a disconnect
-        self.cut()
+        self._disconnect()
 
 
 class FaultProxy:
-    """Listens on a loopback port and forwards to `server`. Use it in a `with` block."""
+    """Listens on a loopback port and forwards to `server`. Use it in a `with` block, which fails if no fault happened."""
 
     def __init__(self, server: Address, url: Callable[[int], str] = str) -> None:
         self._server = server
@@ -108,6 +116,10 @@ class FaultProxy:
         self._links: list[Link] = []
         self.port: int = self._listener.getsockname()[1]
         self.url = url(self.port)
+        self.happened = threading.Event()
+        """Set once a connection was cut, or data was held back, delayed or rejected."""
+        self.expects_fault = True
+        """A test that only forwards or watches connections clears this."""
         self.on_connect: Callable[[Link], None] = lambda _link: None
         """Called with each new link before it forwards anything."""
 
@@ -143,12 +155,14 @@ class FaultProxy:
         self._thread.start()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
         self._listener.shutdown(socket.SHUT_RDWR)
         self._thread.join()
         self._listener.close()
         for link in self._links:
             link._close()
+        if self.expects_fault and error_type is None:
+            assert self.happened.is_set(), "no connection through the proxy met a fault"
 
     def _accept(self) -> None:
         while True:
@@ -164,7 +178,7 @@ class FaultProxy:
                 client.close()
                 server.close()
                 continue
-            link = Link(client, server)
+            link = Link(client, server, self.happened)
             self._links.append(link)
             self.on_connect(link)
             link._start()

@@ -78,6 +78,7 @@ def test_the_server_decides_whether_two_urls_are_one_store(kind, request, tmp_pa
         Rota(proxy.url) as same,
         Rota(second_url) as second,
     ):
+        proxy.expects_fault = False
         for how in LINKS:
             link(how, app, same)
             with pytest.raises(ConfigError, match="in the store"):

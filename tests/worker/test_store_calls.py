@@ -98,7 +98,10 @@ def test_a_call_that_fails_once_loses_nothing(
 
     jobs = [*quick.enqueue_many([()] * 30), quick.using(delay=0.1).enqueue()]
     true = app.store
-    app._lazy_store._store = Faulty(true, plan)  # type: ignore[assignment]
+    faulty = Faulty(true, plan)
+    if operation == "reconcile":  # a worker reconciles only after it has lost a reply
+        faulty = Faulty(faulty, Plan("answered", 1, StoreUnavailable("the reply was lost"), after=True))  # type: ignore[arg-type]
+    app._lazy_store._store = faulty  # type: ignore[assignment]
     try:
         with working(app, concurrency=2, lease=6, poll=0.2):
             for job in jobs[:10]:
@@ -106,9 +109,11 @@ def test_a_call_that_fails_once_loses_nothing(
             jobs += quick.enqueue_many([()] * 10)
             for job in jobs:
                 assert job.wait(PATIENCE).status is State.SUCCEEDED
-            assert operation in ("leave", "reconcile") or plan.happened.wait(PATIENCE)
+            if operation != "leave":  # which the worker calls when it stops
+                assert plan.happened.wait(PATIENCE)
     finally:
         app._lazy_store._store = true
+    assert plan.happened.is_set()
     done = account(app, [job.id for job in jobs], ledger)
     assert done.states == {State.SUCCEEDED: 41}
     assert done.repeated == {}
@@ -158,19 +163,19 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
 
 
 class Away(Faulty):
-    """The store, which cannot be reached as long as `gone` is set."""
+    """The store, which cannot be reached as long as `gone` is set. A call that fails sets `refused`."""
 
-    def __init__(self, store: Store, gone: threading.Event) -> None:
+    def __init__(self, store: Store, gone: threading.Event, refused: threading.Event) -> None:
         self._store = store
         self._gone = gone
+        self._refused = refused
 
     def twin(self) -> Away:
-        return Away(self._store.twin(), self._gone)
+        return Away(self._store.twin(), self._gone, self._refused)
 
     def line(self) -> Away:
-        if self._gone.is_set():
-            raise StoreUnavailable("gone")
-        return Away(self._store.line(), self._gone)  # type: ignore[arg-type]
+        self._refuse_if_gone()
+        return Away(self._store.line(), self._gone, self._refused)  # type: ignore[arg-type]
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._store, name)
@@ -178,11 +183,15 @@ class Away(Faulty):
             return found
 
         def reach(*args: Any, **kwargs: Any) -> Any:
-            if self._gone.is_set():
-                raise StoreUnavailable("gone")
+            self._refuse_if_gone()
             return found(*args, **kwargs)
 
         return reach
+
+    def _refuse_if_gone(self) -> None:
+        if self._gone.is_set():
+            self._refused.set()
+            raise StoreUnavailable("gone")
 
 
 @pytest.mark.parametrize("comes_back", [True, False])
@@ -190,6 +199,7 @@ def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_tas
     app: Rota, comes_back: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     gone, begun, go = threading.Event(), threading.Event(), threading.Event()
+    refused = threading.Event()
 
     @app.task
     def slow() -> None:
@@ -197,7 +207,7 @@ def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_tas
         go.wait(PATIENCE)
 
     true = app.store
-    app._lazy_store._store = Away(true, gone)  # type: ignore[assignment]
+    app._lazy_store._store = Away(true, gone, refused)  # type: ignore[assignment]
     worker = Worker(app, shutdown_timeout=PATIENCE if comes_back else 1.5)
     try:
         worker.start()
@@ -205,6 +215,7 @@ def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_tas
         assert begun.wait(PATIENCE)
         gone.set()
         go.set()
+        assert refused.wait(PATIENCE)
         before = time.monotonic()
         if comes_back:
             threading.Timer(0.5, gone.clear).start()

@@ -134,7 +134,7 @@ def test_a_store_that_is_part_of_another_move_is_refused(files: tuple[str, str],
     third = f"sqlite:///{tmp_path / 'third.db'}"
     some(source)
     some(third)
-    interrupted(source, target, after=1)
+    assert interrupted(source, target, after=1)
     refused(third, target, r"nothing else can be moved to .*new\.db: the jobs of .*old\.db are being moved into this store")
     refused(source, f"sqlite:///{tmp_path / 'fourth.db'}", r"being moved to .*new\.db .*abandon it with `rota move --from")
     refused(target, f"sqlite:///{tmp_path / 'fourth.db'}", "nothing can be moved from .* yet")

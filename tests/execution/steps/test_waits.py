@@ -80,6 +80,7 @@ def test_a_job_that_runs_at_most_once_waits_out_an_outage_of_its_reads(memory, p
 
     monkeypatch.setattr(memory.store, "steps", fail_once)
     assert list(run.reader().steps(run.job.id)) == []
+    assert memory.store.steps is not fail_once, "no read failed"
 
 
 def test_a_timeout_may_be_a_date(clocked, clock):

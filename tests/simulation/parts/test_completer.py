@@ -30,7 +30,7 @@ def test_an_outage_keeps_the_outcomes_that_were_not_written(parts):
     written, left = worker.claim(2)
     for attempt in (written, left):
         worker.completer.add((attempt, FAILED))
-    worker.link.script = lambda call, message: None if message == "requests" and worker.called("finish") else 0.0
+    worker.link.inject(lambda call, message: None if message == "requests" and worker.called("finish") else 0.0)
     with pytest.raises(StoreUnavailable):
         worker.completer.write_singly(worker.id)
     assert (worker.completer.buffered(worker.id), reported(worker)) == ([(left, FAILED)], [(written, Failed)])
@@ -67,7 +67,7 @@ def test_an_outcome_stays_buffered_until_the_store_can_show_whether_it_has_it(pa
     worker = parts()
     outcomes = counted, unknown = [(attempt, SUCCEEDED) for attempt in worker.claim(2)]
     worker.completer.note_error()
-    worker.link.script = lambda call, message: None
+    worker.link.inject(lambda call, message: None)
     worker.completer.report(outcomes, [worker.completer.completion(*each) for each in outcomes], frozenset({counted[0].job.id}))
     assert (worker.completer.buffered(worker.id), reported(worker)) == ([unknown], [(counted[0], type(SUCCEEDED))])
 

@@ -30,7 +30,7 @@ def dispatch(worker, seconds=0.1):
 
 def delay_once(worker, at, seconds):
     delays = iter([seconds])
-    worker.link.script = lambda *message: next(delays, 0.0) if message == at else 0.0
+    worker.link.inject(lambda *message: next(delays, 0.0) if message == at else 0.0)
 
 
 @pytest.mark.parametrize(("call", "options"), [("finish", {}), ("admit", {"concurrency": 1})])
@@ -56,12 +56,12 @@ def test_a_stopping_worker_ends_only_when_a_lost_outcome_has_been_sent_again(par
     [attempt] = worker.hold()
     dispatcher, thread = dispatch(worker)
     dispatcher.stop(10)
-    worker.link.script = lambda call, message: None if call == "finish" else 0.0
+    worker.link.inject(lambda call, message: None if call == "finish" else 0.0)
     worker.link.delay = lambda: 1000.0
     worker.slots.end(attempt, SUCCEEDED)
     worker.sleep(1)
     assert (thread.is_alive(), dispatcher.idle()) == (True, False)
-    worker.link.script = lambda call, message: 0.0
+    worker.link.restore()
     thread.join(5)
     assert (thread.is_alive(), worker.row(attempt).state) == (False, State.SUCCEEDED)
 
@@ -83,7 +83,7 @@ def test_no_outcome_is_written_past_an_open_transaction_which_a_shutdown_awaits_
 def test_the_jobs_of_a_store_that_was_transferred_are_interrupted(parts):
     worker = parts()
     [attempt] = worker.hold()
-    worker.link.script = Mock(side_effect=StoreSealed("transferred", for_good=True))
+    worker.link.inject(Mock(side_effect=StoreSealed("transferred", for_good=True)))
     dispatcher, thread = dispatch(worker)
     assert (attempt.stop, attempt.interrupted, thread.is_alive(), bool(dispatcher.failed)) == (LOST, True, False, True)
 
@@ -91,7 +91,7 @@ def test_the_jobs_of_a_store_that_was_transferred_are_interrupted(parts):
 def test_a_stopping_worker_that_is_shut_out_waits_for_its_running_job(parts):
     worker = parts()
     [attempt] = worker.hold()
-    worker.link.script = Mock(side_effect=SchemaMismatch("the tables are newer"))
+    worker.link.inject(Mock(side_effect=SchemaMismatch("the tables are newer")))
     dispatcher, thread = dispatch(worker)
     dispatcher.stop(10)
     worker.sleep(1)
@@ -199,6 +199,7 @@ def test_a_batch_that_the_store_rejects_is_written_one_by_one_with_its_progress(
     worker.slots.end(attempt, Failed(Failure("OSError", "no")))
     worker.sleep(0.01)
     assert (worker.row(attempt).state, worker.row(attempt).progress, dispatcher.writes) == (State.FAILED, "1", 1)
+    assert not isinstance(Channel.post, Mock), "no batch was rejected"
 
 
 def test_an_outcome_is_reported_when_its_reply_arrives(parts):

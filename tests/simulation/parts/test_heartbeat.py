@@ -31,10 +31,11 @@ def once(worker, at, action):
 
     def script(*message):
         if message == at and left:
+            fault.happened = True
             left.pop()()
         return 0.0
 
-    worker.link.script = script
+    fault = worker.link.inject(script)
 
 
 def claim_again(worker):
@@ -122,7 +123,7 @@ def test_a_dropped_worker_has_no_lease_until_it_has_rejoined(parts):
     worker = parts()
     worker.store.leave(worker.id)
     worker.sleep(LEASE)
-    worker.link.script = lambda call, message: None if call == "join" else 0.0
+    worker.link.inject(lambda call, message: None if call == "join" else 0.0)
     _, owner = beat(worker)
     assert (worker.registration.lease_expired, owner.fail.called) == (True, False)
 
@@ -158,13 +159,13 @@ def test_the_job_of_an_exited_process_is_rescued_before_its_lease_expires(parts)
 def test_a_worker_that_cannot_keep_its_lease_exits(parts, caplog, error):
     caplog.set_level("CRITICAL", "rota")  # tracebacks are slow to format
     worker = parts()
-    worker.link.script = Mock(side_effect=error)
+    worker.link.inject(Mock(side_effect=error))
     assert beat(worker, 10 * LEASE)[1].fail.call_count == 1
 
 
 def test_a_worker_that_is_shut_out_keeps_the_lease_of_its_running_jobs(parts):
     worker = parts()
-    worker.link.script = Mock(side_effect=SchemaMismatch("the tables are newer"))
+    worker.link.inject(Mock(side_effect=SchemaMismatch("the tables are newer")))
     _, owner = beat(worker, 2 * LEASE)
     assert (owner.shut_out.called, worker.registration.lease_expired) == (True, False)
 

@@ -48,7 +48,7 @@ def test_the_lease_is_renewed_from_the_request_and_only_if_the_store_knows_the_w
     worker.sleep(1)
     if not known:
         worker.store.leave(worker.id)
-    worker.link.script = lambda call, message: 0.5
+    worker.link.inject(lambda call, message: 0.5)
     asked_at = monotonic()
     reconciler_of(worker).reconcile()
     assert (worker.registration.renewed_at, worker.registration.needs_rejoin) == (asked_at if known else joined_at, not known)

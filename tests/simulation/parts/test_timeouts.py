@@ -1,5 +1,7 @@
 """When an overdue job is interrupted and abandoned."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from rota._utils.clock import SECOND
@@ -43,10 +45,12 @@ def test_a_job_that_can_be_interrupted_has_five_seconds_to_stop(parts, function)
 
 def test_a_job_that_runs_at_most_once_fails_although_the_thread_that_decides_is_stalled(parts, monkeypatch):
     worker = parts(timeout=1, at_most_once=True)
-    monkeypatch.setattr("rota.worker.dispatch.timeouts.conclude", lambda *_: worker.sleep(1000))
+    stall = Mock(side_effect=lambda *_: worker.sleep(1000))
+    monkeypatch.setattr("rota.worker.dispatch.timeouts.conclude", stall)
     timeouts, [hung] = Timeouts(worker.slots), worker.hold()
     worker.slots.start_timer(hung)
     assert [state_after(worker, timeouts, seconds) for seconds in (1, 4.99, 0.01)] == [[], [], [Failed]]
+    assert stall.called
 
 
 def test_a_worker_whose_slots_are_all_hung_exits_after_a_minute(parts):

@@ -74,3 +74,4 @@ def test_a_message_that_is_committed_during_a_handover_moves_with_the_earlier_on
     store.promote(100, NOW)
     [third] = claim(store, worker)
     assert unread(store, third.id) == ["3", "4", "5"]
+    assert sql_envelopes._move_steps is move, "the second job did not end during a move"

@@ -150,8 +150,12 @@ def test_a_full_notify_queue_is_reported_with_its_remedy() -> None:
     ids=["en", "ru", "sv", "zh", "network"],
 )
 def test_a_rejected_probe_is_recognized_in_any_language(monkeypatch: pytest.MonkeyPatch, said: str, activity: Activity) -> None:
+    rejections: list[str] = []
+
     def reject(*_: object, **__: object) -> None:
+        rejections.append(said)
         raise psycopg.OperationalError(f'connection failed: connection to server at "db", port 5432 failed: {said}')
 
     monkeypatch.setattr(Connection, "connect", reject)
     assert Backend("", {}, 1).activity() is activity
+    assert rejections

@@ -11,9 +11,10 @@ from rota.stores.redis.pool import Connections
 from support.redis_servers import RedisServer
 
 
-def hide(monkeypatch: pytest.MonkeyPatch, hidden: str) -> None:
-    """Keep the driver's real connections, but hide one of their attributes from Rota."""
+def hide(monkeypatch: pytest.MonkeyPatch, hidden: str) -> list[str]:
+    """Keep the driver's real connections, but hide one of their attributes from Rota. The list records each look-up."""
     build = Connections._build
+    missed: list[str] = []
 
     class Driver:
         def __init__(self, real: object) -> None:
@@ -21,10 +22,12 @@ def hide(monkeypatch: pytest.MonkeyPatch, hidden: str) -> None:
 
         def __getattr__(self, name: str) -> Any:
             if name == hidden:
+                missed.append(name)
                 raise AttributeError(name)
             return getattr(self.real, name)
 
     monkeypatch.setattr(Connections, "_build", lambda *args: Driver(build(*args)))
+    return missed
 
 
 def test_a_driver_without_a_socket_is_refused(redis_server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -34,7 +37,8 @@ def test_a_driver_without_a_socket_is_refused(redis_server: RedisServer, monkeyp
 
 
 def test_a_driver_without_a_parser_works(redis_server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
-    hide(monkeypatch, "_parser")
+    missed = hide(monkeypatch, "_parser")
     with Rota(redis_server.url(prefix="driver")) as app:
         assert app.send("x").refresh().task == "x"
     redis_server.forget("driver")
+    assert missed

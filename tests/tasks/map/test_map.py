@@ -242,6 +242,7 @@ def test_an_insert_whose_reply_is_lost_is_repeated_and_adds_no_job(app, monkeypa
     with working(app):
         assert list(inverse.map(range(1, 7), buffersize=2)) == [1 / number for number in range(1, 7)]
     assert [job.status for job in app.jobs()] == ["succeeded"] * 6
+    assert next(calls) > 1, "no reply was lost"
 
 
 def test_a_together_block_is_refused_even_if_it_opens_later(app):

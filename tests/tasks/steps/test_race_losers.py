@@ -77,11 +77,13 @@ def test_a_message_that_comes_between_the_reads_of_two_waits_is_not_overtaken(ap
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 8))])
 def test_lost_replies_change_no_winner(app, cart, monkeypatch, seed):
     pick = random.Random(seed)
+    lost = []
 
     def losing(write):
         def call(*args):
             result = write(*args)
-            if pick.random() < 0.25:
+            if pick.random() < 0.25 or not lost:  # every seed loses the first reply
+                lost.append(write)
                 raise StoreUnavailable("the reply was lost")
             return result
 
@@ -97,6 +99,7 @@ def test_lost_replies_change_no_winner(app, cart, monkeypatch, seed):
     job.signal("checkout"), job.post("item", "late")
     drain_through(app, hours=1)
     assert (job.result(), len(app.store.unread_messages(job.id, 9))) == (list("abcd"), 1)
+    assert lost
 
 
 WAITS = {
@@ -299,6 +302,7 @@ def test_a_loser_that_is_not_cancelled_takes_no_message_in_silence(app, monkeypa
 
 def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
     load, turn = Journal.load, Replay.turn
+    slowed = threading.Event()
 
     async def after_the_loser(self, call):
         while len(job.steps()) < 2:  # noqa: ASYNC110
@@ -306,7 +310,9 @@ def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
         await turn(self, call)
 
     def slow_for_the_second_call(self, **options):
-        time.sleep(0.05 * self.is_loaded)
+        if self.is_loaded:
+            slowed.set()
+            time.sleep(0.05)
         load(self, **options)
 
     @app.task
@@ -322,6 +328,7 @@ def test_a_replay_sees_a_loser_before_it_returns_the_winner(app, monkeypatch):
     monkeypatch.setattr(Journal, "load", slow_for_the_second_call)
     drain_through(app, minutes=2)
     assert job.refresh().status == "succeeded", job.reason
+    assert slowed.is_set()
 
 
 @pytest.mark.parametrize("branch", ["is awaited later", "handles its message"])
