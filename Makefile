@@ -22,7 +22,7 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check $(addpre
 install_group = $(PIP) 'pip>=25.1' && $(PIP) --editable . --group $(1)
 
 # A test process for each of up to two processors, and spare ones, for tests mostly wait. Each starts servers of its own.
-SPARE := 1
+SPARE := 2
 test-slow test-full: SPARE := 3
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(2, os.cpu_count() or 1) + $(SPARE))')
 # With its plugins loaded automatically, pytest would also rewrite the asserts of all of Rota and Hypothesis in each process.

@@ -73,9 +73,9 @@ def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
     check(seeds, store_url)
 
 
-@pytest.mark.all_stores(quick=True)
+@pytest.mark.all_stores
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
-@pytest.mark.parametrize("seeds", blocks(2, quick=2, slow=2, full=10))
+@pytest.mark.parametrize("seeds", blocks(2, quick=0, slow=2, full=10))
 def test_promises_hold_with_tiny_sizes(store_url: str, seeds: range) -> None:
     """`check` plays each seed on SQLite too."""
     with tiny_sizes("counts"):

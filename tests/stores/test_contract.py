@@ -15,7 +15,9 @@ CORE = (
     "test_an_attempt_is_either_finished_or_lost",
     "test_claims_at_once_let_in_no_more_than_may_run",
 )
-"""The modules and tests that the quick tier runs on Postgres and Redis. On SQLite it runs every cheap case."""
+"""The modules and tests that the quick tier runs on Postgres and Redis."""
+OPERATIONS = ("transfer.jobs", "transfer.lock", "transfer.workflows", "history", "stats", "worker_requests")
+"""The modules that the quick tier leaves out on SQLite too."""
 CHEAP_ON_POSTGRES = (
     *("batches", "channels", "claims", "fences", "guards", "inserts", "keys.unique", "leases", "lifetime", "logs"),
     *("limits.claims", "limits.handover", "limits.key_sizes", "limits.permits", "limits.quotas", "limits.turns"),
@@ -94,7 +96,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     stores = ["sqlite"]
     if not names.isdisjoint(IN_MEMORY) or metafunc.config.getoption("all_stores"):
         stores.append("memory")
-    if _is_core(metafunc.definition) or not is_quick_run(metafunc.config):
+    if _has_quick_subject(metafunc.definition, on_server=True) or not is_quick_run(metafunc.config):
         stores += ["postgres", "redis"]
     metafunc.parametrize("store_url", kinds(*stores), indirect=True)
 
@@ -121,7 +123,7 @@ def case_marks(item: pytest.Function) -> list[pytest.MarkDecorator] | None:
     stores = pytest.mark.all_stores(quick=True, memory=not names.isdisjoint(IN_MEMORY))
     if not is_cheap or not names.isdisjoint(SLOW):
         return [stores, pytest.mark.slow if item.cls is TestStores else pytest.mark.full]
-    if store in ("postgres", "redis") and not _is_core(item):
+    if not _has_quick_subject(item, on_server=store in ("postgres", "redis")):
         return [stores, pytest.mark.slow]
     return [stores]
 
@@ -131,8 +133,12 @@ def _names(test: pytest.Function) -> set[str]:
     return {test.function.__module__.removeprefix("rota.testing.contract."), test.originalname}
 
 
-def _is_core(test: pytest.Function) -> bool:
-    return test.config.getoption("all_subjects") or not _names(test).isdisjoint(CORE)
+def _has_quick_subject(test: pytest.Function, *, on_server: bool) -> bool:
+    if test.config.getoption("all_subjects"):
+        return True
+    if on_server:
+        return not _names(test).isdisjoint(CORE)
+    return _names(test).isdisjoint(OPERATIONS)
 
 
 @pytest.fixture

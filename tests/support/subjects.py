@@ -22,7 +22,7 @@ ONLY_QUICK = {
     "simulation": ("cost",),
     "stores/postgres": ("lock_order", "notifications", "permit_counters", "row_locks", "url"),
     "stores/redis": ("gates", "limits", "scripts", "store", "url"),
-    "stores/transactions": ("conflicts", "guarantees", "step_fence", "steps"),
+    "stores/transactions": ("guarantees", "step_fence", "steps"),
     "testing": ("enqueued", "fresh_store"),
     "tracing": ("spans",),
 }
@@ -31,14 +31,17 @@ ONLY_QUICK = {
 NOT_QUICK = {
     "admin": ("large_store",),
     "app": ("opening",),
-    "execution": ("event_loop", "lost_exceptions", "stop_signal"),
+    "execution": ("event_loop", "lost_exceptions", "queue_resources", "stop_signal"),
     "execution/steps": ("legacy_resources", "rehearsal"),
-    "stores": ("custom_stores", "hosted", "password_function", "url_passwords", "url_spellings"),
+    "stores": ("claim_bounds", "custom_stores", "hosted", "password_function", "url_passwords", "url_spellings"),
     "tasks": ("busy_branches", "named_mistakes", "option_lists"),
-    "tasks/map": ("map_rows",),
+    "tasks/declaration": ("decorators",),
+    "tasks/map": ("map", "map_rows"),
     "tasks/schedules": ("stored_schedules",),
-    "tasks/steps": ("host_libraries", "race_losers", "random_branches"),
+    "tasks/steps": ("branches", "host_libraries", "race_losers", "random_branches", "replay_order"),
     "worker": ("faulty_hooks", "job_logs", "requests", "shut_out", "stacks", "task_versions", "unusual_values"),
+    "worker/batches": ("batch_calls",),
+    "worker/limits": ("limits_changing",),
 }
 """The folders in which all files but these are quick."""
 
