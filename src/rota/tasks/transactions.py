@@ -288,6 +288,8 @@ class OpenTransaction:
             error = failure = raised
         aborted = None
         if self._abort is not None:
+            if not self._blocking and (cancellation := await self._abort.prepare_withdrawal()) is not None:
+                error = failure = cancellation
             aborted = self._abort.withdraw()
         error = error or aborted
         if self._connection is not None:

@@ -152,6 +152,13 @@ class Watch:
         """Just before the commit, return a function that tells later whether the work has left more to commit."""
         return lambda: False
 
+    def driver_connection(self) -> object | None:
+        """Return the connection that `abort` drops, unless a library such as SQLAlchemy would reconnect."""
+        return None
+
+    def guard_cancel(self, undo: ExitStack) -> None:
+        """Keep the driver's own cancellation of a query from freezing the process, until `undo` closes."""
+
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         """From another thread, end the transaction and its running query. Return whether that was possible.
 

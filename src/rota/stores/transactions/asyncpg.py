@@ -74,6 +74,9 @@ class _Watch(Watch):
         super().__init__(transaction)
         self._loop = asyncio.get_running_loop()
 
+    def driver_connection(self) -> object:
+        return self.transaction.connection()
+
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         terminate_soon(self.transaction.connection(), self._loop, self.transaction.is_open)
         return True

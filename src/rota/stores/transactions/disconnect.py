@@ -6,17 +6,25 @@ statement to learn, and which a pooler passes on to other clients. After a rollb
 
 from __future__ import annotations
 
-import socket
+import logging
 import sqlite3
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any
+
+from rota.stores.transactions.cancel import cancel_query, shut_down, socket_of
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
-_CANCEL_TIMEOUT = 2.0
+log = logging.getLogger("rota")
+
+_IDLE = 0
+"""libpq's status outside a transaction."""
+_ROLL_BACK_AND_FAIL = "rollback and chain; do $$ begin raise 'Rota has interrupted this transaction'; end $$"
+_ROLLED_BACK = ("P0001", "25P01")
+"""The SQLSTATEs of that `raise`, and of that rollback if no transaction is open."""
 
 
 def is_from(value: object, *packages: str) -> bool:
@@ -28,7 +36,7 @@ def uses_libpq(value: object) -> bool:
     return is_from(value, "psycopg", "psycopg2")
 
 
-def disconnect(connection: Any) -> bool:
+def disconnect(connection: Any, undo: ExitStack) -> bool:
     """End the transaction, and return whether the driver has a way to do that. It blocks.
 
     On SQLite this only interrupts the running statement. The caller must refuse later ones, which might commit by themselves.
@@ -39,13 +47,33 @@ def disconnect(connection: Any) -> bool:
         return False
     if connection.closed:
         return True
-    # The driver may close its descriptor at any time, and another socket may then get the number.
-    with socket.socket(fileno=socket.dup(connection.fileno())) as duplicate:
-        if not connection.closed:
+    with socket_of(connection) as duplicate:
+        if connection.closed:
+            return True
+        undo.callback(_notice_disconnect, connection)
+        try:
             _cancel(connection)  # first, because a pooler forwards it only for a client that is connected
-            with suppress(OSError):  # the server has closed it
-                duplicate.shutdown(socket.SHUT_RDWR)
+        finally:
+            shut_down(duplicate)
     return True
+
+
+def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
+    """End the transaction of a connection that nothing would replace. Blocks until the server replies.
+
+    The connection is left in a failed transaction, which has no locks and refuses the work's later statements.
+    """
+    if uses_libpq(connection):
+        _cancel(connection)
+        execute = connection.cursor().execute
+    else:
+        execute = connection.execute
+    try:
+        _call(execute, _ROLL_BACK_AND_FAIL, loop)
+    except Exception as error:
+        state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
+        if state not in _ROLLED_BACK:
+            raise
 
 
 def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[], bool]) -> None:
@@ -60,9 +88,26 @@ def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[
 
 def _cancel(connection: Any) -> None:
     """Cancel the running query, during which Postgres does not notice that its client is gone."""
-    cancel_safe = getattr(connection, "cancel_safe", None)
-    with suppress(Exception):  # each driver has its own error for a server that it cannot reach
-        if cancel_safe is None or iscoroutinefunction(cancel_safe):
-            connection.cancel()
+    if not cancel_query(connection):
+        log.warning("an interrupted query could not be cancelled, so its transaction keeps its locks until the query ends")
+
+
+def _notice_disconnect(connection: Any) -> None:
+    """Make an idle connection read the end of its socket. No rollback would fail, so its pool would give it to another job."""
+    with suppress(Exception):  # each driver has its own
+        if connection.info.transaction_status != _IDLE:
+            return
+        if is_from(connection, "psycopg"):
+            connection.pgconn.consume_input()
         else:
-            cancel_safe(timeout=_CANCEL_TIMEOUT)
+            connection.poll()
+
+
+def _call(method: Callable[[Any], Any], argument: object, loop: AbstractEventLoop | None) -> None:
+    """Call a driver's method, on `loop` if the method is async, and wait for its end."""
+    if loop is not None and iscoroutinefunction(method):
+        from asyncio import run_coroutine_threadsafe
+
+        run_coroutine_threadsafe(method(argument), loop).result()
+    else:
+        method(argument)

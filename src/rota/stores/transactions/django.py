@@ -162,7 +162,7 @@ class _Watch(Watch):
         wrappers = self._connection.execute_wrappers
         wrappers.insert(0, refuse)  # a block of `execute_wrapper` in the task's thread removes the last one
         undo.callback(wrappers.remove, refuse)
-        return self._connection.closed_in_transaction or disconnect(self._connection.connection)
+        return self._connection.closed_in_transaction or disconnect(self._connection.connection, undo)
 
     def close(self) -> None:
         if self._thread is not threading.current_thread():  # the atomic block has ended this thread's connection instead

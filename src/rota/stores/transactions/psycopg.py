@@ -15,6 +15,7 @@ from rota._introspection.class_swap import original
 from rota._utils.threads import current_thread_or_task
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
 from rota.stores.transactions.disconnect import disconnect
 from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions
@@ -147,8 +148,14 @@ class _Watch(Watch):
 
         return is_used
 
+    def driver_connection(self) -> object:
+        return self._connection
+
+    def guard_cancel(self, undo: ExitStack) -> None:
+        guard_cancel(self._connection, undo)
+
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
-        return disconnect(self._connection)
+        return disconnect(self._connection, undo)
 
     def close(self) -> None:
         del self._connection

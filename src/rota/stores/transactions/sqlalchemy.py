@@ -19,7 +19,8 @@ from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed, in_utf8
-from rota.stores.transactions.disconnect import disconnect, is_from, terminate_soon
+from rota.stores.transactions.cancel import guard_cancel
+from rota.stores.transactions.disconnect import disconnect, is_from, terminate_soon, uses_libpq
 from rota.stores.transactions.inspection import Aborted
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 from rota.stores.transactions.uncommitted import (
@@ -230,6 +231,9 @@ class _Watch(Watch):
         reference = ref(self.connection)
         return lambda: (connection := reference()) is not None and connection.in_transaction()
 
+    def guard_cancel(self, undo: ExitStack) -> None:
+        guard_cancel(self.connection.connection.driver_connection, undo)
+
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         return _abort(self.connection, self.loop, refuse, undo)
 
@@ -285,6 +289,9 @@ class _SessionWatch(Watch):
         assert session is not None
         objects: list[Any] = list(session)
         return lambda: session.in_transaction() or any(inspect(each).modified for each in objects)
+
+    def guard_cancel(self, undo: ExitStack) -> None:
+        self._of_connection.guard_cancel(undo)
 
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         assert self._session is not None
@@ -426,10 +433,14 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
         if connection.invalidated or not connection.in_transaction():
             return True
         raw = connection.connection.driver_connection
-        if loop is not None and is_from(raw, "asyncpg"):
-            terminate_soon(raw, loop, connection.in_transaction)
-            return True
-        return disconnect(raw)
+        if not (uses_libpq(raw) or is_from(raw, "asyncpg")):
+            return disconnect(raw, undo)
+        # A rollback need not reach the server, and a connection that outlives the job would then stay broken.
+        event.listen(connection, "rollback", lambda each: each.invalidate(), once=True)
+    if loop is not None and is_from(raw, "asyncpg"):
+        terminate_soon(raw, loop, connection.in_transaction)
+        return True
+    return disconnect(raw, undo)  # without the lock, for which an event loop may wait
 
 
 def _listen(target: object, name: str, listener: Callable[..., object], undo: ExitStack) -> None:

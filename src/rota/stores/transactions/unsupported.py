@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from typing import Any
 
 from rota.stores.transactions.adapter import Refuse, Watch
+from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.disconnect import disconnect, uses_libpq
 from rota.stores.transactions.uncommitted import has_failed
 
@@ -25,8 +26,14 @@ class _LibpqWatch(Watch):
     def has_failed(self) -> bool:
         return bool(self._connection.closed or has_failed(self._connection))
 
+    def driver_connection(self) -> object:
+        return self._connection
+
+    def guard_cancel(self, undo: ExitStack) -> None:
+        guard_cancel(self._connection, undo)
+
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
-        return disconnect(self._connection)
+        return disconnect(self._connection, undo)
 
     def close(self) -> None:
         self._connection = None

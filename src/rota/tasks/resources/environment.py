@@ -14,6 +14,7 @@ from rota._utils.clock import monotonic
 from rota._utils.contexts import inherited
 from rota._utils.loops import EventLoop, running_loop
 from rota.errors import ResourceError
+from rota.tasks.resources import kept
 from rota.tasks.resources.resource import POLL_INTERVAL, Resource
 
 if TYPE_CHECKING:
@@ -50,6 +51,7 @@ class Environment:
         self.borrowed = borrowed
         """Whether the loop is the program's."""
         self.values: dict[Resource[Any], Any] = {}
+        kept.register(self)
         self.users = 0
         self.blocked = False
         """Whether a worker has found the loop unresponsive."""

@@ -1,0 +1,105 @@
+"""Cancels the query that another thread runs on a psycopg or psycopg2 connection, within a time limit.
+
+The drivers' `cancel()` holds the GIL until the server replies, so a silent server would freeze the whole process.
+"""
+
+from __future__ import annotations
+
+import selectors
+import socket
+import sys
+import threading
+from contextlib import ExitStack, closing, suppress
+from functools import partial
+from time import monotonic
+from typing import Any
+
+_TIMEOUT = 2
+"""Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
+_ACTIVE = 1
+"""libpq's transaction status during a query."""
+
+
+def cancel_query(connection: Any) -> bool:
+    """Cancel the running query, if there is one. Return false if the query may still be running."""
+    if connection.info.transaction_status != _ACTIVE:
+        return True
+    is_psycopg3 = hasattr(connection, "pgconn")
+    driver = sys.modules["psycopg" if is_psycopg3 else "psycopg2"]
+    try:
+        if is_psycopg3 and _can_poll(driver):
+            return _cancel_by_polling(driver, connection)
+        parameters = connection.info.get_parameters() if is_psycopg3 else connection.info.dsn_parameters
+        _probe(driver, parameters | _login_of(connection))
+        if is_psycopg3:
+            connection.pgconn.get_cancel().cancel()
+        else:
+            connection.cancel()
+    except (driver.Error, OSError):
+        return False
+    return True
+
+
+def guard_cancel(connection: Any, undo: ExitStack) -> None:
+    """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls it when its asyncio task is cancelled."""
+    psycopg = sys.modules.get("psycopg")
+    if isinstance(connection, getattr(psycopg, "AsyncConnection", ())) and not _can_poll(psycopg):
+        connection.cancel = partial(cancel_query, connection)
+        undo.callback(vars(connection).pop, "cancel", None)
+
+
+def socket_of(connection: Any) -> socket.socket:
+    """Return a duplicate, because the driver may close its descriptor at any time, and another socket may get the number."""
+    return socket.socket(fileno=socket.dup(connection.fileno()))
+
+
+def shut_down(duplicate: socket.socket) -> None:
+    with suppress(OSError):  # the server has closed it
+        duplicate.shutdown(socket.SHUT_RDWR)
+
+
+def _can_poll(psycopg: Any) -> bool:
+    return hasattr(psycopg, "capabilities") and psycopg.capabilities.has_cancel_safe()
+
+
+def _cancel_by_polling(psycopg: Any, connection: Any) -> bool:
+    """Use the non-blocking cancel of libpq 17. `cancel_safe` would need an event loop for an async connection."""
+    statuses = psycopg.pq.PollingStatus
+    events = {statuses.READING: selectors.EVENT_READ, statuses.WRITING: selectors.EVENT_WRITE}
+    give_up_at = monotonic() + _TIMEOUT
+    request = connection.pgconn.cancel_conn()
+    try:
+        request.start()
+        status = statuses.WRITING
+        while status in events:
+            with selectors.DefaultSelector() as selector:
+                selector.register(request.socket, events[status])
+                if not selector.select(give_up_at - monotonic()):
+                    return False
+            status = request.poll()
+        return bool(status == statuses.OK)
+    finally:
+        request.finish()
+
+
+def _login_of(connection: Any) -> dict[str, Any]:
+    """Return the password, and the one address that the connection uses of those that its parameters allow."""
+    info = connection.info
+    login = {"host": info.host, "hostaddr": None, "port": info.port, "password": info.password}
+    with socket_of(connection) as duplicate:
+        if duplicate.family in (socket.AF_INET, socket.AF_INET6):
+            login["hostaddr"] = duplicate.getpeername()[0]
+    return login
+
+
+def _probe(driver: Any, parameters: dict[str, Any]) -> None:
+    """Raise unless the server runs a query in time. A login is no proof, because a pooler completes that by itself."""
+    with closing(driver.connect(**parameters | {"connect_timeout": _TIMEOUT})) as probe, socket_of(probe) as duplicate:
+        timer = threading.Timer(_TIMEOUT, shut_down, [duplicate])
+        timer.start()
+        try:
+            probe.autocommit = True
+            probe.cursor().execute("select 1")
+        finally:
+            timer.cancel()
+            timer.join()

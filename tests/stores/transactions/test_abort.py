@@ -1,0 +1,192 @@
+"""Ending the transaction of interrupted work costs neither the worker nor later jobs."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from contextlib import closing, suppress
+from types import SimpleNamespace
+
+import asyncpg
+import psycopg
+import pytest
+from psycopg_pool import ConnectionPool
+from sqlalchemy import text
+
+from rota import Rota, current_job
+from rota.execution.attempt import CANCELLED
+from rota.stores.transactions import cancel, disconnect
+from rota.tasks.current_job import attempt_of
+from rota.tasks.resources import abort
+from stores.transactions.conftest import Shop
+from stores.transactions.drivers import an_async_engine, asyncpg_place, on_drivers
+from stores.transactions.test_declared import Work, rows
+from stores.transactions.test_guarantees import IS_FREE, LOCK, check_a_running_query_ends, interrupt
+from support.fault_proxy import FaultProxy, Link
+from support.patience import PATIENCE
+from support.workers import eventually
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(autouse=True)
+def no_grace(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(abort, "_GRACE", 0)
+
+
+@pytest.fixture
+def old_libpq(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(psycopg.capabilities, "has_cancel_safe", lambda: False)
+
+
+async def ignore_cancellation() -> None:
+    with suppress(asyncio.CancelledError):
+        interrupt()
+        await asyncio.sleep(PATIENCE)
+
+
+@on_drivers("psycopg, autocommit")
+def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, old_libpq, monkeypatch) -> None:
+    monkeypatch.setattr(cancel, "_TIMEOUT", int(PATIENCE))
+    check_a_running_query_ends(Work(shop, driver, shop.app))
+
+
+def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) -> None:
+    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    with FaultProxy.before(postgres_shop.url) as proxy, closing(psycopg.connect(proxy.url)) as connection:
+        proxy.silence()
+        connection.pgconn.send_query(b"select 1")
+        assert proxy.happened.wait(PATIENCE)
+        assert not cancel.cancel_query(connection)
+
+
+def test_an_old_libpq_sends_no_cancel_to_a_pooler_whose_server_is_silent(postgres_shop: Shop, old_libpq, monkeypatch, caplog):
+    """The proxy needs the GIL, so a blocking cancel would never return."""
+    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    app = postgres_shop.app
+
+    def only_log_in(link: Link) -> None:
+        link.on_request = lambda data: link.silence() if data.startswith(b"Q") else None
+
+    @app.transaction
+    async def db():
+        async with await psycopg.AsyncConnection.connect(proxy.url) as connection:
+            yield connection
+
+    @app.task
+    async def report() -> None:
+        connection = await db.aget()
+        proxy.silence()
+        proxy.on_connect = only_log_in
+        asyncio.get_running_loop().call_soon(attempt_of(current_job()).interrupt, CANCELLED)
+        await connection.execute("select 1")
+
+    with FaultProxy.before(postgres_shop.url) as proxy:
+        report.enqueue()
+        app.run_one()
+    assert "could not be cancelled" in caplog.text
+
+
+@on_drivers("psycopg, async")
+def test_the_event_loop_runs_while_work_waits_for_its_abort(shop: Shop, driver, monkeypatch) -> None:
+    work = Work(shop, driver, shop.app)
+    is_cancelling, loop_has_run, seen = threading.Event(), threading.Event(), []
+
+    def slow_cancel(_connection) -> None:
+        is_cancelling.set()
+        seen.append(loop_has_run.wait(PATIENCE))
+
+    async def pay() -> None:
+        await work.order(1)
+        await ignore_cancellation()
+        await asyncio.to_thread(is_cancelling.wait, PATIENCE)
+        asyncio.get_running_loop().call_later(0.05, loop_has_run.set)
+        raise ValueError
+
+    monkeypatch.setattr(disconnect, "_cancel", slow_cancel)
+    work.run(pay)
+    assert (seen, rows(shop)) == ([True], [])
+
+
+@pytest.mark.parametrize("holder", [SimpleNamespace, threading.local])
+def test_the_connection_of_a_resource_loses_its_locks_and_serves_the_next_job(postgres_shop: Shop, holder, caplog) -> None:
+    shop, app, seen = postgres_shop, postgres_shop.app, []
+
+    @app.resource
+    def clients():
+        yield holder()
+
+    @app.transaction
+    def db():
+        clients.get().connection = connection
+        with connection.transaction():
+            yield connection
+
+    @app.task(max_attempts=1)
+    def pay(number: int) -> None:
+        if number == 1:
+            db.get().execute(LOCK)
+            db.get().execute("savepoint after_the_lock")
+            interrupt()
+            eventually(lambda: "was interrupted, so" in caplog.text)
+            seen.append(bool(shop._look(IS_FREE)))
+        db.get().execute(shop.order(number))
+
+    with psycopg.connect(shop.url, autocommit=True) as connection:
+        pay.enqueue_many([(1,), (2,)])
+        app.drain()
+    assert (seen, rows(shop)) == ([True], [2])
+
+
+@pytest.mark.parametrize("library", ["asyncpg", "SQLAlchemy"])
+def test_the_async_connection_of_a_resource_serves_the_next_job(postgres_shop: Shop, library: str, caplog) -> None:
+    shop, app, is_raw = postgres_shop, Rota("memory://"), library == "asyncpg"
+
+    @app.resource
+    async def kept():
+        if is_raw:
+            connection = await asyncpg.connect(**asyncpg_place(shop.url))
+            yield connection
+            await connection.close()
+        else:
+            async with an_async_engine(shop.url, "asyncpg") as engine, engine.connect() as connection:
+                yield connection
+
+    @app.transaction
+    async def db():
+        async with kept.get().transaction() if is_raw else kept.get().begin():
+            yield kept.get()
+
+    @app.task(max_attempts=1)
+    async def pay(number: int) -> None:
+        connection = await db.aget()
+        if number == 1:
+            await ignore_cancellation()
+            await asyncio.to_thread(eventually, lambda: "was interrupted, so" in caplog.text)
+        await connection.execute(shop.order(number) if is_raw else text(shop.order(number)))
+
+    with app:
+        pay.enqueue_many([(1,), (2,)])
+        app.drain()
+    assert rows(shop) == [2]
+
+
+def test_a_pool_replaces_a_connection_that_was_dropped_while_idle(postgres_shop: Shop, caplog) -> None:
+    app = postgres_shop.app
+
+    @app.transaction
+    def db():
+        with pool.connection() as connection:
+            yield connection
+
+    @app.task(max_attempts=1)
+    def pay() -> None:
+        db.get().rollback()
+        interrupt()
+        eventually(lambda: "is disconnected" in caplog.text)
+
+    with ConnectionPool(postgres_shop.url, min_size=1, open=False) as pool:
+        pay.enqueue()
+        app.run_one()
+        with pool.connection() as connection:
+            connection.execute("select 1")
