@@ -18,6 +18,7 @@ from rota.admin.crashes import is_blamed
 from rota.admin.failures import FailingJobs
 from rota.admin.health.problems.hangs import usual_activity
 from rota.admin.health.problems.kinds import MAX_ONE_BY_ONE, RECENT, Problem, ProblemKind, Severity
+from rota.admin.health.problems.superseded import Chain, failing_chains, hidden_cancellations, with_message
 from rota.codec.text import one_line
 from rota.model import Activity, JobRow, State
 from rota.model.context_facts import SCHEDULE
@@ -42,6 +43,8 @@ _IN_A_ROW = 3
 """How many jobs must have failed since a task's last success. A rare task's one failure is no outage."""
 _ABANDONED_IN_A_ROW = 10
 """The same if `Abandon` is needed to reach the number: it is a decision about one job's input."""
+_POLLS_IN_A_ROW = 10
+"""How many jobs of one key must have been superseded before those that raised `Retry` count, unless `max_attempts` is lower."""
 _MIN_FAILURES = 5
 """How many failures make a share."""
 _MIN_JOBS = 20
@@ -93,6 +96,7 @@ class TaskHealth(Struct, frozen=True):
     failed: Sequence[FailedJob]
     """Latest first: its retained jobs, and the pruned ones that its streak has."""
     retrying: Sequence[FailedJob]
+    """The jobs that wait for a retry, and those that have left it to a debounced successor."""
     last_success: Micros
     """As `last_success` returns it."""
     periods: Sequence[Period]
@@ -104,6 +108,8 @@ class TaskHealth(Struct, frozen=True):
     """The ids of the `failed` jobs that only the streak has."""
     is_polling: bool = False
     """Whether jobs wait after `Retry`. They are not among `retrying`."""
+    superseded: Container[str] = ()
+    """The ids of the `retrying` jobs that have a successor. They cannot be retried."""
 
     def activity(self, span: Micros) -> Activity:
         return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
@@ -208,7 +214,10 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     if not jobs:
         text += "" if recent.succeeded else ", and none has succeeded since"
         return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
-    start = _period_start(jobs, health.failed, since)
+    own = [job for job in jobs if job.id not in health.superseded]
+    if len(own) < len(jobs):
+        text += f", and later calls have superseded {len(jobs) - len(own):,} of its jobs before their retry"
+    start = _period_start(own, health.failed, since)
     kept = [job for job in jobs if job.id not in health.pruned]
     [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
     if not kept:
@@ -223,7 +232,7 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     return Problem(
         ProblemKind.FAILING,
         f"{text}: {error}",
-        len(jobs),
+        len(own),
         task=task,
         job=sample.id,
         severity=severity,
@@ -235,7 +244,7 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
 def _period_start(jobs: Sequence[FailedJob], failed: Sequence[FailedJob], since: Micros) -> Micros:
     """Extend the period after `since` back to the earliest of a problem's `jobs`, but never to another `failed` job."""
     ids = {job.id for job in jobs}
-    earliest = min(since + 1, *(job.failed_at for job in jobs))
+    earliest = min([since + 1, *(job.failed_at for job in jobs)])
     return max([earliest, *(job.failed_at + 1 for job in failed if job.id not in ids)])
 
 
@@ -273,8 +282,13 @@ def find_outages(
     troubles += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
     expired = {task for task, _ in troubles}
     troubles += [(task, jobs[0].failed_at) for task, jobs in failed.items()]
+    hidden = []
+    if len(cancelled) >= MAX_EXAMINED:
+        hidden = hidden_cancellations(store, recorded[RECENT], totals, cancelled[-1].finished_at or 0)
+    chains = failing_chains(store, [*cancelled, *hidden])
     if not (
         retrying
+        or chains
         or any(streak.failed_runs for streak in streaks.values())
         or any(activity.errors or activity.expired for activity in recorded[RECENT].values())
         or any(at > min(totals.get(task, _NONE).last_success, now - FAILURE_REPORTED_FOR) for task, at in troubles)
@@ -290,6 +304,9 @@ def find_outages(
     def succeeded_at(task: str) -> Micros:
         return last_success(streaks.get(task), totals.get(task, _NONE), retained.get(task, 0), retained_since, now)
 
+    superseded = {job.id: job for chain in chains for job in _counted_failures(chain, succeeded_at(chain.successor.task))}
+    for task, jobs in _by_task(superseded.values()).items():
+        retrying.setdefault(task, []).extend(_with_samples(store, jobs))
     # The history has no figures for a task beyond its limit on names.
     unnamed = [retained_period(now - span, succeeded, cancelled, MAX_EXAMINED) for span in SPANS]
     tasks = [
@@ -302,6 +319,7 @@ def find_outages(
             streak=streaks.get(task),
             pruned=pruned,
             is_polling=task in polling,
+            superseded=superseded,
         )
         for task in sorted({*failed, *retrying, *(task for task, activity in recorded[RECENT].items() if activity.errors)})
     ]
@@ -314,6 +332,24 @@ def find_outages(
         found = [replace(each, text=f"{each.text}; it may have more such jobs than were counted") for each in found]
     since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
     return sorted(found, key=lambda each: -each.jobs) + expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
+
+
+def _counted_failures(chain: Chain, succeeded_at: Micros) -> list[FailedJob]:
+    """Return the superseded jobs that count like retrying ones, given their task's last success."""
+    jobs = chain.failures
+    if len(jobs) < min(chain.successor.max_attempts, _POLLS_IN_A_ROW):
+        jobs = [job for job in jobs if job.error_type != RETRY]
+    if chain.successor.state.final and chain.successor.superseded_by is None:
+        # The chain does not lead to the key's next job, so any success ends it.
+        jobs = [job for job in jobs if job.failed_at > succeeded_at]
+    return jobs
+
+
+def _with_samples(store: Store, superseded: Sequence[FailedJob]) -> list[FailedJob]:
+    """Add the message to the latest job of each error type, which a problem may quote."""
+    jobs = sorted(superseded, key=lambda job: -job.failed_at)
+    samples = {job.error_type: job.id for job in reversed(jobs)}
+    return [with_message(store, job) if samples[job.error_type] == job.id else job for job in jobs]
 
 
 def _still_kept(store: Store, jobs: Iterable[FailedJob]) -> list[FailedJob]:

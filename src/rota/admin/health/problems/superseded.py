@@ -1,0 +1,86 @@
+"""Finds the debounced jobs that were superseded after a failed attempt, and whose work is still not done.
+
+Each successor starts with all its attempts, so no job of a busy key ever fails permanently.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from heapq import nlargest
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from rota._utils.clock import Micros
+from rota.admin.search import Search, search_jobs
+from rota.model import Activity, JobRow, State
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.previews import previews
+
+_MAX_SEARCHED = 5
+"""The most tasks whose cancelled jobs are searched for."""
+
+
+class Chain(Struct, frozen=True):
+    """Jobs of one key that have superseded each other."""
+
+    failures: list[FailedJob]
+    """The superseded jobs whose last attempt failed, without their messages."""
+    successor: JobRow
+    """The last job, which stands for all of them."""
+
+
+def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
+    """Return the chains among these jobs, unless the last successor has succeeded, or someone has cancelled or deleted it."""
+    superseded = {job.id: job for job in cancelled if job.superseded_by is not None}
+    if not superseded:
+        return []
+    types = extended(store).error_types(list(superseded))
+    times = extended(store).failure_times(list(superseded))
+    predecessors: dict[str, list[JobRow]] = {}
+    for job in superseded.values():
+        predecessors.setdefault(job.superseded_by or "", []).append(job)
+    chains = []
+    for successor in previews(store).get([id for id in predecessors if id not in superseded]):
+        if _is_settled(successor):
+            continue
+        failures = []
+        pending = list(predecessors[successor.id])
+        while pending:
+            job = pending.pop()
+            pending += predecessors.get(job.id, ())
+            if types.get(job.id) and job.id in times:
+                failures.append(FailedJob(job.id, job.task, job.queue, times[job.id], types[job.id], ""))
+        if failures:
+            chains.append(Chain(failures, successor))
+    return chains
+
+
+def _is_settled(successor: JobRow) -> bool:
+    if successor.state is State.CANCELLED:
+        # It may have been superseded in turn since the cancelled jobs were read.
+        return successor.superseded_by is None and not successor.expired
+    return successor.state is State.SUCCEEDED
+
+
+def hidden_cancellations(
+    store: Store, recent: Mapping[str, Activity], totals: Mapping[str, Activity], since: Micros
+) -> list[JobRow]:
+    """Return the latest cancelled jobs of the tasks that have `recent` retries, and no success `since` then."""
+    suspects = [
+        task for task, activity in recent.items() if activity.retried and totals.get(task, activity).last_success < since
+    ]
+    found = []
+    for task in nlargest(_MAX_SEARCHED, suspects, key=lambda task: recent[task].retried):
+        found += search_jobs(previews(store), Search((State.CANCELLED,), task=task)).jobs
+    return found
+
+
+def with_message(store: Store, job: FailedJob) -> FailedJob:
+    """Add the error message of a superseded job, whose reason names only its successor."""
+    attempts, _ = extended(store).last_attempts(job.id, 1)
+    if not attempts or attempts[-1].failure is None:
+        return job
+    return replace(job, error=attempts[-1].failure.reason[:MAX_ERROR_LENGTH])

@@ -1,0 +1,108 @@
+"""The health of a debounced task whose jobs are superseded before they run out of attempts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from rota import Abandon, Job, Retry, Rota, Snooze
+from rota.admin.health import check
+from rota.admin.health.problems import failures
+from rota.admin.health.problems.kinds import Problem
+from support.apps import Clock, clock
+
+__all__ = ["clock"]
+
+
+class Site:
+    def __init__(self, app: Rota, clock: Clock) -> None:
+        self.app = app
+        self.clock = clock
+
+        @app.task(name="rebuild", key=lambda site, outcome: site, replace=True, retry="1h", max_attempts=5)
+        def rebuild(site: str, outcome: str) -> None:
+            errors = {"error": OSError("disk 7 is gone"), "retry": Retry(), "snooze": Snooze("1h"), "abandon": Abandon("no")}
+            if outcome != "success":
+                raise errors[outcome]
+
+        self.rebuild = rebuild
+
+    def run(self, outcome: str, calls: int = 1, site: str = "shop") -> Job[None]:
+        for _ in range(calls):
+            self.clock.forward(2)
+            job = self.rebuild.enqueue(site, outcome)
+            self.app.drain()
+        return job
+
+    def failing(self) -> list[Problem]:
+        return [each for each in self.app.check(jobs=True) if each.name == "failing"]
+
+    def has_outage(self) -> bool:
+        return any(each.severity == "critical" for each in self.failing())
+
+
+@pytest.fixture
+def site(store_url: str, clock: Clock) -> Iterator[Site]:
+    with Rota(store_url, clock=clock) as app:
+        yield Site(app, clock)
+
+
+@pytest.mark.all_stores
+def test_three_failed_calls_are_an_outage_until_a_successor_succeeds(site: Site) -> None:
+    site.run("error", 2)
+    assert not site.has_outage()
+    last = site.run("error")
+    assert [(each.severity, each.jobs) for each in site.failing()] == [("critical", 1)]
+    site.rebuild.enqueue("shop", "success")
+    [problem] = site.failing()
+    assert (problem.severity, problem.jobs, problem.job) == ("critical", 0, last.id)
+    assert problem.text.endswith("superseded 3 of its jobs before their retry: OSError: disk 7 is gone")
+    assert "disk 7" not in problem.summary
+    site.app.drain()
+    assert not site.failing()
+
+
+def test_polling_counts_once_a_key_has_used_the_attempts_of_a_job(site: Site) -> None:
+    site.run("retry", 5)
+    site.run("retry", 3, site="blog")
+    assert not site.failing()
+    site.run("retry")
+    assert site.has_outage()
+    site.run("success")
+    assert not site.failing()
+
+
+@pytest.mark.all_stores
+def test_snoozes_and_errors_that_a_successor_made_up_for_do_not_count(site: Site) -> None:
+    for _ in range(3):
+        site.run("error", 2)
+        site.run("success")
+    site.run("snooze", 6)
+    assert not site.failing()
+
+
+def test_the_outage_outlasts_a_success_of_another_key_and_ends_with_a_cancel(site: Site) -> None:
+    last = site.run("error", 6)
+    site.run("success", site="blog")
+    assert site.has_outage()
+    last.cancel()
+    assert not site.failing()
+
+
+def test_the_outage_outlasts_a_final_failure_and_ends_with_the_next_success(site: Site) -> None:
+    site.run("error", 6)
+    site.run("abandon")
+    assert site.has_outage()
+    site.run("success")
+    assert not site.has_outage()
+
+
+def test_the_cancelled_jobs_of_other_tasks_do_not_hide_the_outage(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    for module in (check, failures):
+        monkeypatch.setattr(module, "MAX_EXAMINED", 2)
+    site.run("error", 3)
+    site.clock.forward(2)
+    for _ in range(2):
+        site.app.send("other").cancel()
+    assert site.has_outage()
