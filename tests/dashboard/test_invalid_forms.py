@@ -47,6 +47,7 @@ def test_an_override_can_be_corrected(shop: Shop, client: Client) -> None:
 
 def test_a_search_can_be_corrected(client: Client) -> None:
     search = {"q": "Ada", "error": "", "since": "2030-02-01T00:00", "until": "2030-01-01T00:00"}
+    search |= {"failed_since": "2030-01-15T00:00", "failed_before": ""}
     refused = client.get("/jobs", query_string=search)
     assert (refused.status_code, fields(refused), listed(refused)) == (400, search, [])
     assert "ends before it begins" in text(refused)

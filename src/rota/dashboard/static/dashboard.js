@@ -21,7 +21,9 @@ function localizeTimes(root) {
 
 document.addEventListener("formdata", ({ target: form, formData }) => {
   for (const input of all("input[type=datetime-local]", form)) {
-    if (input.value && !zone.utc) formData.set(input.name, new Date(input.value).toISOString().slice(0, 16));
+    // A field shows only minutes, so an unchanged one sends the time that it was given.
+    if (input.value && input.dataset.exact && input.value === input.defaultValue) formData.set(input.name, input.dataset.exact);
+    else if (input.value && !zone.utc) formData.set(input.name, new Date(input.value).toISOString().slice(0, 16));
   }
   if (form.method !== "get") return;
   for (const [name, value] of [...formData]) if (value === "") formData.delete(name);

@@ -25,7 +25,7 @@ from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import effects_of
 from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
-from rota.admin.search import oldest_enqueued
+from rota.admin.search import count_by_state, oldest_enqueued
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -45,6 +45,8 @@ _LATEST: Micros = 250 * 10**15
 _SAMPLED = 200
 """The most jobs that are examined for what else a change would do."""
 _SHOWN = 5
+_EARLIER_SECONDS = 1.0
+"""How long the failures before a retry's period are counted."""
 _EDIT_FIELDS = ("new_queue", "new_priority", "new_run_at")
 
 
@@ -88,9 +90,23 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         found=",".join(job.id for job in jobs[:PAGE_SIZE]),
         began=_began(values) if "began" in values else count.began,
         search=search,
+        earlier=_count_earlier(page, search, count) if action is Transition.RETRY else (0, True),
         effects=effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible),
         **shown,
     )
+
+
+def _count_earlier(page: Page, search: Search, count: MatchCount) -> tuple[int, bool]:
+    """Count the jobs that a search leaves out only because they failed earlier, and return whether those are all.
+
+    A problem's period may begin at a single success in the middle of an outage.
+    """
+    if search.failed_since is None:
+        return 0, True
+    earlier = replace(search, failed_since=None, failed_before=search.failed_since)
+    seconds = _EARLIER_SECONDS if count.before is None else 0  # an unfinished count requests the page again
+    counts, is_counted = count_by_state(previews(page.store), earlier, seconds, now=page.app.now(), redactor=page.site.redactor)
+    return counts.total(), is_counted
 
 
 def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[FailureGroup], bool]:
