@@ -5,13 +5,16 @@ from __future__ import annotations
 import asyncio
 import threading
 from contextlib import closing, suppress
+from functools import partial
 from types import SimpleNamespace
 
 import asyncpg
 import psycopg
 import pytest
+from django.db.transaction import atomic
 from psycopg_pool import ConnectionPool
 from sqlalchemy import text
+from sqlalchemy.orm import Session
 
 from rota import Rota, current_job
 from rota.execution.attempt import CANCELLED
@@ -19,7 +22,7 @@ from rota.stores.transactions import cancel, disconnect
 from rota.tasks.current_job import attempt_of
 from rota.tasks.resources import abort
 from stores.transactions.conftest import Shop
-from stores.transactions.drivers import an_async_engine, asyncpg_place, on_drivers
+from stores.transactions.drivers import an_async_engine, an_engine, asyncpg_place, django_alias, on_drivers
 from stores.transactions.test_declared import Work, rows
 from stores.transactions.test_guarantees import IS_FREE, LOCK, check_a_running_query_ends, interrupt
 from support.fault_proxy import FaultProxy, Link
@@ -190,3 +193,67 @@ def test_a_pool_replaces_a_connection_that_was_dropped_while_idle(postgres_shop:
         app.run_one()
         with pool.connection() as connection:
             connection.execute("select 1")
+
+
+def check_the_pool_is_free_while_work_is_stuck(shop: Shop, transaction, write, write_through_pool, caplog) -> None:
+    db = shop.app.transaction(transaction)
+
+    @shop.app.task(max_attempts=1)
+    def pay() -> None:
+        write(db.get(), shop.order(1))
+        interrupt()
+        eventually(lambda: "is disconnected" in caplog.text)
+        write_through_pool(shop.order(2))
+        write(db.get(), shop.order(3))
+
+    pay.enqueue()
+    shop.app.run_one()
+    write_through_pool(shop.order(4))
+    assert rows(shop) == [2, 4]
+
+
+def write_through(pool: ConnectionPool, statement: str) -> None:
+    with pool.connection(PATIENCE) as connection:
+        connection.execute(statement)
+
+
+def test_sqlalchemys_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:
+    def db():
+        with Session(engine) as session, session.begin():
+            yield session
+
+    def write(target, statement: str) -> None:
+        target.execute(text(statement))
+
+    def write_through_pool(statement: str) -> None:
+        with engine.begin() as connection:
+            write(connection, statement)
+
+    with an_engine(postgres_shop.url, pool_size=1, max_overflow=0, pool_timeout=0) as engine:
+        check_the_pool_is_free_while_work_is_stuck(postgres_shop, db, write, write_through_pool, caplog)
+        assert engine.pool.checkedout() == 0
+
+
+def test_the_psycopg_pool_of_a_resource_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:
+    pool = ConnectionPool(postgres_shop.url, min_size=1, open=False)
+    postgres_shop.app.resource(lambda: pool)
+    write = psycopg.Connection.execute
+    check_the_pool_is_free_while_work_is_stuck(postgres_shop, pool.connection, write, partial(write_through, pool), caplog)
+
+
+def test_djangos_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:
+    def db():
+        with atomic(using="shop"):
+            yield connection
+
+    def write(target, statement: str) -> None:
+        with target.cursor() as cursor:
+            cursor.execute(statement)
+
+    with django_alias(postgres_shop.url) as connection:
+        connection.settings_dict["OPTIONS"]["pool"] = {"min_size": 1}
+        write_through_pool = partial(write_through, connection.pool)
+        try:
+            check_the_pool_is_free_while_work_is_stuck(postgres_shop, db, write, write_through_pool, caplog)
+        finally:
+            connection.close_pool()

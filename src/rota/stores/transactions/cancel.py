@@ -16,13 +16,13 @@ from typing import Any
 
 _TIMEOUT = 2
 """Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
-_ACTIVE = 1
+ACTIVE = 1
 """libpq's transaction status during a query."""
 
 
 def cancel_query(connection: Any) -> bool:
     """Cancel the running query, if there is one. Return false if the query may still be running."""
-    if connection.info.transaction_status != _ACTIVE:
+    if connection.info.transaction_status != ACTIVE:
         return True
     is_psycopg3 = hasattr(connection, "pgconn")
     driver = sys.modules["psycopg" if is_psycopg3 else "psycopg2"]
@@ -44,7 +44,7 @@ def guard_cancel(connection: Any, undo: ExitStack) -> None:
     """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls it when its asyncio task is cancelled."""
     psycopg = sys.modules.get("psycopg")
     if isinstance(connection, getattr(psycopg, "AsyncConnection", ())) and not _can_poll(psycopg):
-        connection.cancel = partial(cancel_query, connection)
+        vars(connection)["cancel"] = partial(cancel_query, connection)
         undo.callback(vars(connection).pop, "cancel", None)
 
 

@@ -8,20 +8,19 @@ from __future__ import annotations
 
 import logging
 import sqlite3
+import sys
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
-from rota.stores.transactions.cancel import cancel_query, shut_down, socket_of
+from rota.stores.transactions.cancel import ACTIVE, cancel_query, shut_down, socket_of
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
 log = logging.getLogger("rota")
 
-_IDLE = 0
-"""libpq's status outside a transaction."""
 _ROLL_BACK_AND_FAIL = "rollback and chain; do $$ begin raise 'Rota has interrupted this transaction'; end $$"
 _ROLLED_BACK = ("P0001", "25P01")
 """The SQLSTATEs of that `raise`, and of that rollback if no transaction is open."""
@@ -76,6 +75,24 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
             raise
 
 
+def wait_until_closed(connection: Any, loop: AbstractEventLoop | None = None) -> bool:
+    """Wait until the work's query has left a dropped psycopg connection, and return whether a pool would discard it."""
+    with suppress(Exception):
+        _call(connection.execute, "", loop)
+    return bool(connection.closed)
+
+
+def return_to_pool(connection: Any, candidates: list[Any], loop: AbstractEventLoop | None) -> None:
+    """Let the psycopg pool among `candidates` replace a dropped connection. A connection has no public link to its pool."""
+    module = sys.modules.get("psycopg_pool")
+    if module is None or not is_from(connection, "psycopg"):
+        return
+    for pool in candidates:
+        if issubclass(type(pool), (module.ConnectionPool, module.AsyncConnectionPool)) and wait_until_closed(connection, loop):
+            with suppress(ValueError):  # the connection is not from this pool
+                _call(pool.putconn, connection, loop)
+
+
 def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[], bool]) -> None:
     """Drop an asyncpg connection on its event loop, unless its transaction has ended by then."""
 
@@ -93,9 +110,9 @@ def _cancel(connection: Any) -> None:
 
 
 def _notice_disconnect(connection: Any) -> None:
-    """Make an idle connection read the end of its socket. No rollback would fail, so its pool would give it to another job."""
+    """Make the connection read the end of its socket, so that its driver and its pool know that it is closed."""
     with suppress(Exception):  # each driver has its own
-        if connection.info.transaction_status != _IDLE:
+        if connection.info.transaction_status == ACTIVE:  # another thread is reading
             return
         if is_from(connection, "psycopg"):
             connection.pgconn.consume_input()

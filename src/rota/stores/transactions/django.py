@@ -17,7 +17,7 @@ from django.db.utils import Error
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
-from rota.stores.transactions.disconnect import disconnect
+from rota.stores.transactions.disconnect import disconnect, wait_until_closed
 
 T = TypeVar("T")
 
@@ -162,7 +162,14 @@ class _Watch(Watch):
         wrappers = self._connection.execute_wrappers
         wrappers.insert(0, refuse)  # a block of `execute_wrapper` in the task's thread removes the last one
         undo.callback(wrappers.remove, refuse)
-        return self._connection.closed_in_transaction or disconnect(self._connection.connection, undo)
+        if self._connection.closed_in_transaction:
+            return True
+        raw = self._connection.connection
+        if not disconnect(raw, undo):
+            return False
+        if self._connection.settings_dict["OPTIONS"].get("pool") and wait_until_closed(raw):
+            self._connection.close()  # the pool opens a new connection, which the atomic block cannot take
+        return True
 
     def close(self) -> None:
         if self._thread is not threading.current_thread():  # the atomic block has ended this thread's connection instead

@@ -20,7 +20,7 @@ from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.cancel import guard_cancel
-from rota.stores.transactions.disconnect import disconnect, is_from, terminate_soon, uses_libpq
+from rota.stores.transactions.disconnect import disconnect, is_from, uses_libpq
 from rota.stores.transactions.inspection import Aborted
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
 from rota.stores.transactions.uncommitted import (
@@ -437,10 +437,30 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
             return disconnect(raw, undo)
         # A rollback need not reach the server, and a connection that outlives the job would then stay broken.
         event.listen(connection, "rollback", lambda each: each.invalidate(), once=True)
-    if loop is not None and is_from(raw, "asyncpg"):
-        terminate_soon(raw, loop, connection.in_transaction)
+        # Detach first: the disconnect wakes the work, which would return the same pool entry.
+        if loop is not None and connection.dialect.is_async:
+            loop.call_soon_threadsafe(_detach, connection)
+        else:
+            _detach(connection)
+    if is_from(raw, "asyncpg"):
         return True
     return disconnect(raw, undo)  # without the lock, for which an event loop may wait
+
+
+def _detach(connection: Connection) -> None:
+    """Let the pool open a new connection instead of this one, unless the work is already returning it.
+
+    This also drops an asyncpg connection, which only its event loop can do.
+    """
+    if connection.invalidated or not connection.in_transaction():
+        return
+    raw: Any = connection.connection.driver_connection
+    if is_from(raw, "asyncpg"):
+        if not raw.is_closed():
+            connection.detach()
+        raw.terminate()
+    elif not raw.closed:
+        connection.detach()
 
 
 def _listen(target: object, name: str, listener: Callable[..., object], undo: ExitStack) -> None:
