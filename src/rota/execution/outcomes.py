@@ -31,7 +31,7 @@ from rota.model.jobs import EXPIRED
 from rota.rules.batches import item_failure, split
 from rota.rules.limits import cooldown_limits
 from rota.rules.outcomes import End, Interrupted, Raised, Stopped, decide, unmatched_limit
-from rota.rules.retry.conflicts import conflict_delay
+from rota.rules.retry.conflicts import conflict_delay, may_repeat
 
 if TYPE_CHECKING:
     from rota.execution.steps import runner as step_runner
@@ -55,28 +55,21 @@ def conclude(attempt: Attempt, end: End) -> Outcome:
 def after_conflict(attempt: Attempt, error: BaseException, jitter: float) -> Released | None:
     """End the attempt and return `Released`, if the error is a transaction conflict and the jobs may run again."""
     job, task = attempt.job, attempt.task
-    if not _is_conflict(attempt, error) or task.at_most_once or task.client.app.eager:
+    if attempt.resource_scope is None or not guard_of(attempt.resource_scope).is_conflict(error):
+        return None
+    if task.at_most_once or task.client.app.eager:
         return None
     jobs = [each.job for each in (attempt, *attempt.others)]
     max_attempts = min(each.max_attempts for each in jobs)
     repeats = attempt.earlier_conflicts.count
-    if (wait := conflict_delay(error, repeats, max_attempts, task.policy, jitter)) is None:
+    if not may_repeat(error, repeats, max(each.attempt for each in jobs), max_attempts, task.policy):
         return None
     attempt.stop_clock()
     if attempt.step_run is not None:
         attempt.step_run.close()
     reason = f"its transaction was in conflict with another: {failure_of(error).reason}"
     log.warning("job %s (%s) runs again without using an attempt, because %s", job.id, job.task, reason)
-    return Released(reason, wait, cause=Cause.CONFLICT)
-
-
-def _is_conflict(attempt: Attempt, error: BaseException) -> bool:
-    """Return whether this error is a conflict after which the whole task may run again."""
-    if attempt.resource_scope is None:
-        return False
-    if guard_of(attempt.resource_scope).is_conflict(error):
-        return True
-    return attempt.step_run is not None and attempt.step_run._run.conflict is error
+    return Released(reason, conflict_delay(repeats + 1, jitter), cause=Cause.CONFLICT)
 
 
 def classify_error(attempt: Attempt, error: BaseException) -> End:

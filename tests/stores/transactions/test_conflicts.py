@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from contextvars import Context
 
 import psycopg
@@ -76,6 +77,9 @@ def test_a_conflict_in_a_statement_the_record_or_the_commit_uses_no_attempt(work
         (True, {"max_attempts": 2}, 8),
         (False, {"max_attempts": 1}, 1),
         (True, {"max_attempts": 2, "retry": None}, 1),
+        (False, {"max_attempts": 2, "retry": {ConnectionError: 1, Exception: None}}, 1),
+        (True, {"max_attempts": 2, "retry": lambda attempt, error: None}, 1),
+        (False, {"max_attempts": 2, "retry": lambda attempt, error: sys.exit("deadlock")}, 1),
     ],
 )
 def test_repeats_are_bounded_and_only_for_work_that_may_be_repeated(work: Work, in_step, options, runs) -> None:
@@ -88,6 +92,40 @@ def test_repeats_are_bounded_and_only_for_work_that_may_be_repeated(work: Work, 
     job = work.run((lambda: work.step("charge", charge)) if in_step else charge, **options)
     assert (job.status, len(calls)) == ("failed", runs)
     assert "deadlock" in job.reason
+
+
+@PSYCOPG
+def test_each_step_has_its_own_repeats_with_new_arguments(work: Work) -> None:
+    statements = [DEADLOCK, DEADLOCK, "select"] * 2
+
+    def load(numbers) -> None:
+        for number in numbers:
+            work.db.get().execute(work.shop.order(number))
+        work.db.get().execute(statements.pop(0))
+
+    @work.app.task(retry=3600)
+    def restock() -> None:
+        current_job().step("first", load, iter([1, 2]))
+        current_job().step("second", load, iter([3, 4]))
+
+    job = restock.enqueue()
+    work.app.drain()
+    assert (job.refresh().status, job.attempt, rows(work.shop)) == ("succeeded", 1, [1, 2, 3, 4])
+    assert [step.name for step in job.steps()] == ["first", "second"]
+
+
+@PSYCOPG
+def test_a_batch_is_not_repeated_against_its_policy(work: Work) -> None:
+    calls = []
+
+    @work.app.batch(name="fees", size=2, wait=0, retry={ConnectionError: 1, Exception: None})
+    def fees(numbers: list[int]):
+        calls.append(numbers)
+        work.db.get().execute(DEADLOCK)
+
+    jobs = fees.enqueue_many([(1,), (2,)])
+    work.app.drain()
+    assert (calls, [job.refresh().status for job in jobs]) == ([[1, 2]], ["failed", "failed"])
 
 
 @PSYCOPG

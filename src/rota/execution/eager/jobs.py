@@ -25,6 +25,7 @@ from rota.model import (
     JobRow,
     NewJob,
     Outcome,
+    Snoozed,
     State,
     Succeeded,
     Transition,
@@ -126,7 +127,7 @@ class EagerJobClient:
 
 
 def run_eagerly(app: EagerApp, new: NewJob, task: Task[..., Any, Any], now: Micros) -> Job[Any]:
-    """Run a job once and return it finished. Delays are ignored and there are no retries."""
+    """Run a job and return it finished. Delays are ignored, and only steps are retried."""
     workflows = app.eager_workflows
     with workflows.running(new) as cancel_reason:
         if cancel_reason is None:
@@ -143,6 +144,10 @@ def _run(new: NewJob, task: Task[..., Any, Any], now: Micros) -> tuple[JobRow, l
     claimed = claimed_from(row, expires_in=None if new.expires_at is None else new.expires_at - now)
     attempt = Attempt(claimed, task)
     outcome = perform_inline(attempt)
+    while isinstance(outcome, Snoozed) and attempt.wants_replay:  # a step's next attempt needs new arguments
+        free_error(attempt)
+        attempt = Attempt(replace(claimed, claim=attempt.job.claim + 1), task)
+        outcome = perform_inline(attempt)
     if attempt.finishing and isinstance(outcome, Succeeded):
         outcome = Succeeded(attempt.result)  # as if its transaction had committed
     event = ended(claimed, Completion(claimed.id, 1, outcome, attempt.took))

@@ -13,7 +13,7 @@ from rota.errors import JobNotFound, NotSupported
 from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
 from rota.model.jobs import Envelope
 from rota.model.workflows import Appended
-from rota.rules.steps.names import INBOX, split_name
+from rota.rules.steps.names import INBOX, STREAM, split_name
 from rota.stores.base.gates import Gate
 
 _MAX_OUTCOMES = 100_000
@@ -158,8 +158,8 @@ class EagerWorkflows:
         return [link for link in self._links.get(job, ()) if split_name(link.name)[1] == INBOX][:limit]
 
     def last_items(self, job: str) -> list[Link]:
-        """An eager job runs only once."""
-        return []
+        items = {link.name: link for link in self._links.get(job, ()) if split_name(link.name)[1] == STREAM}
+        return list(items.values())
 
     def _link(self, job: str, name: str, n: int, parent: str, strict: bool, output: bool) -> Link:
         row = self._outcomes[parent]

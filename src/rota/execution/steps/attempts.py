@@ -1,6 +1,7 @@
 """The retries and the timeout of one step, from `CurrentJob.using`.
 
 To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
+A failed call may have consumed its arguments, so the task runs again and makes new ones, unless they are known to be fresh.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
-from typing import NamedTuple
+from typing import NamedTuple, NoReturn
 
 import msgspec
 from msgspec.structs import replace
@@ -24,18 +25,22 @@ from rota.codec import failure_of
 from rota.execution.attempt_error import StepTimeout
 from rota.execution.conflicts import ConflictGuard
 from rota.execution.steps.errors import failed_try
+from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
+from rota.execution.steps.legacy_resources import StepResources
 from rota.execution.steps.run import Call, Run
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model import Failure
 from rota.model.control import Halt, Suspend
 from rota.rules.retry import RetryPolicy
-from rota.rules.retry.conflicts import conflict_delay
+from rota.rules.retry.conflicts import conflict_delay, may_repeat
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import refusal
 from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
+
+_CONFLICT = "a transaction conflict"
 
 
 class _Options(NamedTuple):
@@ -57,16 +62,20 @@ class StepAttempts:
         run: Run,
         journal: Journal,
         call: Call,
+        inputs: StepInputs,
         options: StepOptions | None,
         park: Callable[[Call, Suspend], Awaitable[None]],
     ) -> None:
         self._run = run
         self._journal = journal
         self._call = call
+        self._inputs = inputs
         self._options = None if options is None else _with_task_defaults(options, run)
         self._park = park
-        self._repeats = 0
+        self._repeats = journal.replay_state.conflicts.get(call.step, 0)
         """How often the running attempt was repeated after a conflict."""
+        self._needs_new_inputs = False
+        """Whether a call has failed in this run, and the next must not get the same objects."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
@@ -76,16 +85,47 @@ class StepAttempts:
 
     async def wait(self) -> bool:
         """Return when the next attempt is due, and whether one has failed before it."""
-        if self._options is None:
-            return self._repeats > 0
-        run, call, last = self._run, self._call, self._last()
-        while last is not None and (last.until or 0) > run.now() and not run.client.app.eager:
-            if last.failure is not None:
-                run.retrying.setdefault(call.step, (last.failure, False))
-            await self._park(call, self._suspension(last))
-        run.retrying.pop(call.step, None)
-        call.attempt = 1 if last is None else last.number + 1
+        last = None if self._options is None else self._last()
+        if last is not None:
+            await self._wait_until_due(last)
+        if self._needs_new_inputs:
+            await self._end_run(last)
+        if self._call.number and self._run.attempt.task.at_most_once and not self._inputs.are_fresh():
+            log.warning(
+                "job %s (%s) runs at most once, so the step %r is called again with the objects of its failed call: "
+                "make any object that a call consumes inside the step's function",
+                self._run.job.id, self._run.job.task, self._call.step,
+            )  # fmt: skip
+        if self._repeats:
+            await self._back_off()
+        if self._options is not None:
+            self._run.retrying.pop(self._call.step, None)
+            self._call.attempt = 1 if last is None else last.number + 1
         return last is not None or self._repeats > 0
+
+    async def _wait_until_due(self, last: FailedAttempt) -> None:
+        run = self._run
+        while (last.until or 0) > run.now() and not run.client.app.eager:
+            if last.failure is not None:
+                run.retrying.setdefault(self._call.step, (last.failure, False))
+            await self._park(self._call, self._suspension(last))
+
+    async def _end_run(self, last: FailedAttempt | None) -> NoReturn:
+        """Raise `Suspend` once the steps of other branches have ended. An earlier exception might cancel those."""
+        self._call.needs_new_run = True
+        if self._run.client.app.eager:
+            self._run.wants_replay = True
+        cause = _CONFLICT if last is None or self._repeats else last.summary
+        while True:
+            await self._park(self._call, Suspend(0, self._reason(cause)))
+
+    async def _back_off(self) -> None:
+        """Wait before a repeat. In the new run, not the old, so that branches which were in conflict start apart."""
+        seconds = conflict_delay(self._repeats, random.random()) / SECOND  # noqa: S311  # for jitter
+        if self._call.blocking:
+            time.sleep(seconds)  # noqa: ASYNC251  # a blocking call must not yield
+        else:
+            await sleep(seconds)
 
     def raise_if_over(self) -> None:
         """If an earlier run has made the last attempt, raise its error."""
@@ -93,56 +133,65 @@ class StepAttempts:
             self._call.failed_attempts = last.number
             raise self._run.restored(last.error, self._call.step)
 
-    async def failed(
-        self, error: Exception, guard: ConflictGuard, transactions: Callable[[], Awaitable[tuple[bool, bool]]]
-    ) -> bool:
-        """Record an attempt's error. Return whether another follows in this run, or raise `Suspend` if in a later one.
+    async def failed(self, error: Exception, guard: ConflictGuard, resources: StepResources) -> bool:
+        """Record an attempt's error, and return whether another attempt follows.
 
-        `transactions` is `StepResources.after_error`. Only leaving the task function rolls back a transaction around the step.
+        Raises `Suspend` if there is a transaction around the step, because only leaving the task function rolls that back.
         """
         run, call = self._run, self._call
-        if guard.is_conflict(error) and await self._repeat(error, transactions):
+        if guard.is_conflict(error) and await self._repeat(error, resources):
             return True
         self._repeats = 0
+        self._journal.count_conflicts(call.step, 0)
         if self._options is None or is_for_job(error) or call.halted or run.attempt.is_stopped_by(error):
             return False
-        must_roll_back, is_locked = await transactions()
+        must_roll_back, is_locked = await resources.after_error(self._inputs)
         timed_out, self._timed_out = self._timed_out, None
         last = (timed_out and self._last()) or self._record(error, self._options)
         if not (must_roll_back or is_locked):  # otherwise the end of the run writes it
             await run.io(call, self._journal.flush)
         is_last = last.until is None
-        if run.client.app.eager:  # it runs a job once, so it cannot repeat a transaction
+        if run.client.app.eager:  # the transaction may be that of the job's caller, which no replay rolls back
             is_last |= must_roll_back
         elif timed_out or (not is_last and (must_roll_back or is_locked)):
             raise self._suspension(last, rolls_back=must_roll_back)
         if is_last:
             call.failed_attempts = last.number
-        return not is_last
+            return False
+        self._needs_new_inputs = not self._may_reuse_inputs(resources)
+        return True
 
-    async def _repeat(self, error: Exception, transactions: Callable[[], Awaitable[tuple[bool, bool]]]) -> bool:
-        """Return whether the attempt is repeated after this conflict, once that is due."""
+    async def _repeat(self, error: Exception, resources: StepResources) -> bool:
+        """Return whether the attempt is repeated after this conflict."""
         run, call = self._run, self._call
         if call.halted or self._timed_out or run.attempt.is_stopped_by(error):
             return False
         options = self._options or _with_task_defaults(StepOptions(None, None, None), run)
-        delay = conflict_delay(error, self._repeats, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
-        if delay is None:
+        if not may_repeat(error, self._repeats, call.attempt or run.job.attempt, options.max_attempts, options.policy):
             return False
-        must_roll_back, _ = await transactions()
-        if must_roll_back or call.has_inner:  # a run can call each inner step only once
-            run.conflict = error
-            run.fail(error)
+        must_roll_back, is_locked = await resources.after_error(self._inputs)
+        if must_roll_back and run.client.app.eager:
+            return False
+        if must_roll_back or call.has_inner or not self._may_reuse_inputs(resources):  # a run calls each inner step once
+            if run.attempt.task.at_most_once:
+                return False
+            self._needs_new_inputs = True
         self._repeats += 1
         log.warning(
             "job %s (%s): the step %r runs again, because its transaction was in conflict with another: %s",
             run.job.id, run.job.task, call.step, failure_of(error).reason,
         )  # fmt: skip
-        if call.blocking:
-            time.sleep(delay / SECOND)  # noqa: ASYNC251  # a blocking call must not yield
-        else:
-            await sleep(delay / SECOND)
+        if self._needs_new_inputs:
+            self._journal.count_conflicts(call.step, self._repeats)
+            if (must_roll_back or is_locked) and not run.client.app.eager:
+                raise Suspend(0, self._reason(_CONFLICT), rolls_back=must_roll_back)
         return True
+
+    def _may_reuse_inputs(self, resources: StepResources) -> bool:
+        """Return whether the next call may get the same arguments, and the same per-job resources of the task."""
+        if self._run.attempt.task.at_most_once:  # a mere doubt must not repeat its code outside steps
+            return not self._inputs.are_used()
+        return self._inputs.are_fresh() and not resources.own.shared
 
     @contextmanager
     def timed(self) -> Iterator[None]:
@@ -209,6 +258,13 @@ class StepAttempts:
             delay = next_delay(error, number, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
         except Exception:
             log.exception("the retry policy of the step %r of job %s failed, so the step is not retried", step, job.id)
+        is_immediate = delay == 0 or (delay is not None and self._run.client.app.eager)
+        if is_immediate and self._run.attempt.task.at_most_once and self._inputs.are_used():
+            delay = None
+            self._journal.warn(
+                f"the step {step!r} is not retried, because its call has changed an argument or had an iterator, and a task "
+                "that runs at most once cannot make them again: make them inside the step's function"
+            )
         until = None if delay is None else self._run.now() + delay
         failure = Failure(failure_of(error).type, saved.message) if until else None
         failed = FailedAttempt(
@@ -228,5 +284,8 @@ class StepAttempts:
 
     def _suspension(self, last: FailedAttempt, *, rolls_back: bool = False) -> Suspend:
         left = (last.until or 0) - self._run.now()
-        reason = f"retries the step {self._call.step!r} after {last.summary}" if last.until else last.summary
+        reason = self._reason(last.summary) if last.until else last.summary
         return Suspend(max(left, MIN_SLEEP) if left > 0 else 0, reason, rolls_back=rolls_back)
+
+    def _reason(self, cause: str) -> str:
+        return f"retries the step {self._call.step!r} after {cause}"

@@ -114,9 +114,9 @@ class Branches:
             self._parked[call] = parked
             self._blocked.update(_with_outer(call))
             interval = max(_LOOK_INTERVAL, len(self._parked) / 200)
-            self._look_at = min(
-                self._look_at, monotonic() + min(interval, math.inf if suspend.parked else suspend.wait / SECOND)
-            )
+            if not (suspend.parked or call.needs_new_run):
+                interval = min(interval, suspend.wait / SECOND)
+            self._look_at = min(self._look_at, monotonic() + interval)
             if self._suspended:
                 self._note(call, suspend, parked.until)
             self._wake_first()
@@ -275,7 +275,7 @@ class Branches:
         if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
             return left  # for a thread that is in no snapshot
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
-        if any(call.suspends for call in self._parked):
+        if any(call.suspends or call.needs_new_run for call in self._parked):
             return left if (left := since + _GRACE - now) > 0 else None
         if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
             return pause
@@ -315,7 +315,7 @@ class Branches:
         if survey is None or survey.busy_at is not None or call not in self._parked:
             survey = self._run.activity.survey(waiting | stepping, whole=True)
         self._waiting, self._peers = survey.idle - stepping, self._errors.peers()
-        if survey.busy_at is not None and not any(each.suspends for each in (call, *self._parked)):
+        if survey.busy_at is not None and not any(each.suspends or each.needs_new_run for each in (call, *self._parked)):
             advice = (
                 "put slow work into a step, and end background work before the job waits, or pass suspend=True to the wait"
                 if call in self._parked

@@ -120,6 +120,14 @@ class Journal:
     def mark(self, step: str, mark: Mark) -> str:
         return self.add_numbered(step, SEEN, msgspec.json.encode(mark).decode())
 
+    def count_conflicts(self, step: str, count: int) -> None:
+        """Queue the number of a step's conflicts in a row, to be written at the latest when the run ends."""
+        with self._run.lock:
+            if count != self.replay_state.conflicts.get(step, 0):
+                self.replay_state.conflicts[step] = count
+                self.mark("", Mark(conflicts={step: count}))
+                self._last_due = self._written + len(self._queue)
+
     def warn(self, message: str) -> None:
         """Log that the run departs from the saved steps, and queue that for the job's page."""
         if self._run.rehearsed is not None:

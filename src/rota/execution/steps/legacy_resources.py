@@ -7,13 +7,12 @@ that one, it is saved in its transaction, and where that is impossible the job g
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
-from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from rota.errors import ResourceError
+from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Call, Run
 from rota.model.control import Halt, Suspend
@@ -183,14 +182,14 @@ class StepResources:
     async def before_call(self) -> None:
         self._before = {each: await _activity(opened.value, self._call) for each, opened in self.own.enclosing().items()}
 
-    async def before_save(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> None:
+    async def before_save(self, inputs: StepInputs) -> None:
         """Find the enclosing resources that the step has used, and have it saved in the transaction of one."""
         joined = self._enclosing.joined
         for resource, (value, *_) in self.own.enclosing().items():
             before, now = self._before.get(resource), await _activity(value, self._call)
             if now is Activity.NONE:
                 continue
-            is_given = resource in self.own.shared or any(each is value for each in _inputs(function, args, kwargs))
+            is_given = resource in self.own.shared or any(each is value for each in inputs.objects())
             has_written = before is not None and now is not None and now.value > before.value
             if is_used := has_written or (is_given and (now is not None or hasattr(value, "commit"))):
                 self._used.append(resource)
@@ -202,14 +201,12 @@ class StepResources:
                 if (is_used or has_lock or (joined is not None and joined[0] is resource)) and self._scope.follow(value):
                     self._followed = resource
 
-    async def after_error(
-        self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]
-    ) -> tuple[bool, bool]:
+    async def after_error(self, inputs: StepInputs) -> tuple[bool, bool]:
         """Return whether a transaction around the step may have the writes of its failed call, and whether one is open.
 
         Rota's own connection may be unable to write while one is open.
         """
-        await self.before_save(function, args, kwargs)
+        await self.before_save(inputs)
         activities = [await _activity(each.value, self._call) for each in self.own.enclosing().values()]
         return self._scope.in_block or bool(self._used) or Activity.WRITTEN in activities, self._followed is not None
 
@@ -249,13 +246,3 @@ async def _activity(value: object, call: Call) -> Activity | None:
         return await activity_of(value, blocking=call.blocking)
     except Aborted:  # closing it will fail the attempt
         return Activity.WRITTEN
-
-
-def _inputs(function: Any, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Iterator[object]:
-    """Yield the arguments of a call, and what its function is bound to or closes over."""
-    yield from (*args, *kwargs.values(), getattr(function, "__self__", None))
-    if isinstance(function, partial):
-        yield from _inputs(function.func, function.args, function.keywords)
-    for cell in getattr(function, "__closure__", None) or ():
-        with suppress(ValueError):  # the variable has no value yet
-            yield cell.cell_contents

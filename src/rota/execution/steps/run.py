@@ -132,6 +132,8 @@ class Call:
     """Whether the wait has found an unread message that fits its type, and so returns that once it has won."""
     suspends: bool = False
     """Whether the wait suspends the job although a branch is busy outside steps."""
+    needs_new_run: bool = False
+    """Whether the step's next attempt is due, and only another run of the task can make it."""
     is_forsaken: Callable[[], bool] = bool
     """Returns whether the wait has lost a race, and nothing awaits the message that it would take."""
     arguments: StepArguments | None = None
@@ -197,14 +199,12 @@ class Run:
         """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
         self.suspension: Suspend | None = None
-        self.conflict: Exception | None = None
-        """The conflict of a step that only another run can repeat."""
         self.retrying: dict[str, tuple[Failure, bool]] = {}
         """The error of each step that waits for its next attempt, and whether this run has caused it."""
         self.watched: list[Watched] = []
         """The classes of replayed errors that an `except` clause may yet create."""
         self.wants_replay = False
-        """Whether it was ended because one of those has appeared. Only this process is known to have that class."""
+        """Whether this process must run the task again: one of those classes has appeared, or an eager job retries a step."""
         self.codecs: dict[object, Signature] = {}
         """By step function. Reading its annotation costs more than replaying the step."""
         self._began = monotonic()

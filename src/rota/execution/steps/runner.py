@@ -19,7 +19,6 @@ from rota._utils.exceptions import causes
 from rota._utils.loops import running_loop
 from rota._utils.threads import in_new_thread, run_to_end, sleep
 from rota.codec import Signature
-from rota.codec.steps.arguments import StepArguments
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.execution.dependencies import each_link, suspended_if_unavailable
 from rota.execution.steps.arguments import Arguments
@@ -28,6 +27,7 @@ from rota.execution.steps.branches import Branches
 from rota.execution.steps.continuation import Continuations
 from rota.execution.steps.errors import CANCELLED, Errors, failed_try, is_cancellation
 from rota.execution.steps.gathers import Gather, GatherFailed, Gathers, as_raised
+from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import warn_of_open_steps, warn_of_taken, warn_of_unread
 from rota.execution.steps.legacy_resources import Enclosing, StepResources
@@ -98,10 +98,11 @@ class Steps:
     ) -> Any:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=False)
         with self._using(name, blocking=True) as call:
-            call.arguments = StepArguments(function, args, kwargs)
+            inputs = StepInputs(function, args, kwargs)
+            call.arguments = inputs.arguments
             if (saved := run_to_end(self._begin_step(call, scope))) is not None:
                 return self._replayed(call, codec, saved)
-            attempts = StepAttempts(self._run, self._journal, call, options, self._park)
+            attempts = StepAttempts(self._run, self._journal, call, inputs, options, self._park)
             try:
                 while True:
                     transaction, resources = run_to_end(self._begin_attempt(call, scope, attempts))
@@ -116,12 +117,11 @@ class Steps:
                         except Exception as error:
                             if run_to_end(transaction.survives(error)):
                                 break
-                            around = partial(resources.after_error, function, args, kwargs)
-                            if not run_to_end(attempts.failed(error, transaction.guard, around)):
+                            if not run_to_end(attempts.failed(error, transaction.guard, resources)):
                                 raise
                 if transaction.step is not None:
                     return run_to_end(self._committed(call, transaction.step, is_saved=transaction.is_saved))
-                run_to_end(resources.before_save(function, args, kwargs))
+                run_to_end(resources.before_save(inputs))
                 return run_to_end(self._save(call, scope, resources, codec, value))
             except Exception:
                 run_to_end(self._replay.turn(call))
@@ -139,10 +139,11 @@ class Steps:
         codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
         is_async = options is None or inspect.iscoroutinefunction(function)
         with self._using(name, blocking=False) as call, self._cancellable(call):
-            call.arguments = StepArguments(function, args, kwargs)
+            inputs = StepInputs(function, args, kwargs)
+            call.arguments = inputs.arguments
             if (saved := await self._begin_step(call, scope)) is not None:
                 return self._replayed(call, codec, saved)
-            attempts = StepAttempts(self._run, self._journal, call, options, self._park)
+            attempts = StepAttempts(self._run, self._journal, call, inputs, options, self._park)
             try:
                 while True:
                     transaction, resources = await self._begin_attempt(call, scope, attempts)
@@ -161,12 +162,11 @@ class Steps:
                         except Exception as error:
                             if await transaction.survives(error):
                                 break
-                            around = partial(resources.after_error, function, args, kwargs)
-                            if not await attempts.failed(error, transaction.guard, around):
+                            if not await attempts.failed(error, transaction.guard, resources):
                                 raise
                 if transaction.step is not None:
                     return await self._committed(call, transaction.step, is_saved=transaction.is_saved)
-                await resources.before_save(function, args, kwargs)
+                await resources.before_save(inputs)
                 return await self._save(call, scope, resources, codec, value)
             except Exception:
                 await self._replay.turn(call)

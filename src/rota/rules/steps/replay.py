@@ -45,7 +45,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """Facts that a step's value has no room for, stored under the tag `SEEN`.
 
     Under a step's name, a mark is the place at which one of its tries ended. Without a name, it describes the run. A job whose
-    steps are all called by the task function itself, and not inside each other, has no marks.
+    steps are all called by the task function itself, and not inside each other, has marks only after a conflict.
     """
 
     tries: int = 0
@@ -73,6 +73,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """The waits that began before any steps ran concurrently, and were not over when some did."""
     renewals: dict[str, Renewal] = {}
     """By the stored name of the wait. The latest counts."""
+    conflicts: dict[str, int] = {}
+    """By step, how many of its calls in a row have ended in a transaction conflict."""
 
 
 class StoredError(NamedTuple):
@@ -103,6 +105,7 @@ class ReplayState:
     overtaken: set[str] = field(default_factory=set)
     """The `began` events of those runs."""
     renewals: dict[str, Renewal] = field(default_factory=dict)
+    conflicts: dict[str, int] = field(default_factory=dict)
 
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
         """Return those of these steps that have a saved value, wait or error. A try that was cancelled has done nothing."""
@@ -187,6 +190,7 @@ class _Reader:
             self._events.setdefault(event, just_before(self._events.get(before or "", (index, math.inf)), index))
         replay_state.inside |= mark.inside
         replay_state.renewals |= mark.renewals
+        replay_state.conflicts |= mark.conflicts
         replay_state.unordered.difference_update(mark.pending)
         replay_state.skipped.update(mark.skipped)
         replay_state.strict |= mark.strict

@@ -1,0 +1,84 @@
+"""What a step's function is called with, and whether a failed call can have changed or consumed that."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import suppress
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from functools import partial
+from pathlib import PurePath
+from types import FunctionType, NoneType
+from typing import Any
+from uuid import UUID
+
+from rota.codec.steps.arguments import StepArguments
+
+_IMMUTABLE = (NoneType, bool, int, float, str, bytes, Decimal, UUID, date, datetime, time, timedelta)
+_MAX_VALUES = 5_000
+_MAX_DEPTH = 20
+"""Both bounds are below those at which a digest leaves an argument out."""
+
+
+class StepInputs:
+    """The function and the arguments of one call of a step."""
+
+    def __init__(self, function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> None:
+        while isinstance(function, partial):
+            args = (*function.args, *args)
+            kwargs = {**function.keywords, **kwargs}
+            function = function.func
+        self._function = function
+        self._args = args
+        self._kwargs = kwargs
+        self.arguments = StepArguments(function, args, kwargs)
+        """The arguments, with their digest from before the function could change them."""
+
+    def objects(self) -> Iterator[object]:
+        """Yield the arguments, and what the function is bound to or closes over."""
+        yield from self._args
+        yield from self._kwargs.values()
+        yield getattr(self._function, "__self__", None)
+        for cell in getattr(self._function, "__closure__", None) or ():
+            with suppress(ValueError):  # the variable has no value yet
+                yield cell.cell_contents
+
+    def are_fresh(self) -> bool:
+        """Return whether another call is known to get what the first did: a module's function, and unchanged plain data.
+
+        Any other object may have state that Rota cannot see, as may a method or a function that the task has defined.
+        """
+        function = self._function
+        if type(function) is not FunctionType or function.__closure__ or "<locals>" in function.__qualname__:
+            return False
+        return _are_plain([*self._args, *self._kwargs.values()]) and not self._have_changed()
+
+    def are_used(self) -> bool:
+        """Return whether the function has changed an argument, or has had an iterator, such as a file."""
+        return self._have_changed() or any(issubclass(type(each), Iterator | AsyncIterator) for each in self.objects())
+
+    def _have_changed(self) -> bool:
+        return StepArguments(self._function, self._args, self._kwargs).digest != self.arguments.digest
+
+
+def _are_plain(values: list[Any]) -> bool:
+    """Return whether these values consist only of built-in containers and immutable values, within the bounds."""
+    count = 0
+    for _ in range(_MAX_DEPTH):
+        members: list[Any] = []
+        for value in values:
+            kind = type(value)
+            if kind is dict:
+                members += [*value.keys(), *value.values()]
+            elif kind in (list, tuple, set, frozenset):
+                members += value
+            elif kind not in _IMMUTABLE and not issubclass(kind, Enum | PurePath):
+                return False
+            if count + len(members) > _MAX_VALUES:
+                return False
+        if not members:
+            return True
+        count += len(members)
+        values = members
+    return False

@@ -1,0 +1,140 @@
+"""The next attempt of a step never gets what a failed attempt has consumed."""
+
+import asyncio
+from functools import partial
+
+import pytest
+
+from rota import Rota, current_job
+from support.workers import eventually
+
+
+@pytest.fixture
+def app(store_url):
+    with Rota(store_url, strict_steps="arguments") as app:
+        yield app
+
+
+def load(rows) -> list[int]:
+    """Read all rows, and then fail in the first attempt."""
+    read = rows.pop("rows", []) if isinstance(rows, dict) else list(rows)
+    if current_job().step_attempt == 1:
+        raise ConnectionError
+    return read
+
+
+class Reader:
+    def __init__(self, rows):
+        self.rows = rows
+
+    def __iter__(self):
+        return self.rows
+
+    def load(self) -> list[int]:
+        return load(self.rows)
+
+
+CALLS = {
+    "iterator": lambda rows: (load, rows),
+    "changed dict": lambda rows: (load, {"rows": list(rows)}),
+    "object": lambda rows: (load, Reader(rows)),
+    "method": lambda rows: (Reader(rows).load,),
+    "closure": lambda rows: (lambda: load(rows),),
+    "default": lambda rows: (lambda rows=rows: load(rows),),
+    "partial": lambda rows: (partial(load, rows),),
+}
+
+
+def run_import(app, make_call, **options):
+    """Return the finished job, and how often its task function has run."""
+    runs = []
+
+    @app.task(keep_result=True, max_attempts=1, **options)
+    def restock() -> list[int]:
+        runs.append(1)
+        return current_job().using(retry=0).step("load", *make_call(iter([1, 2])))
+
+    job = restock.enqueue()
+    app.drain()
+    return job.refresh(), len(runs)
+
+
+@pytest.mark.parametrize("kind", CALLS)
+def test_the_task_makes_new_arguments_for_an_immediate_retry(app, kind):
+    job, runs = run_import(app, CALLS[kind])
+    assert (job.result(), runs) == ([1, 2], 2)
+
+
+def load_from_resource() -> list[int]:
+    return load(RESOURCES["rows"].get())
+
+
+RESOURCES = {}
+
+
+def test_a_per_job_resource_of_the_task_is_opened_again(app, monkeypatch):
+    @app.resource(per="job")
+    def rows():
+        yield iter([1, 2])
+
+    def make_call(_):
+        rows.get()
+        return (load_from_resource,)
+
+    monkeypatch.setitem(RESOURCES, "rows", rows)
+    job, _ = run_import(app, make_call)
+    assert job.result() == [1, 2]
+
+
+def test_unchanged_plain_data_needs_no_replay(app):
+    job, runs = run_import(app, lambda rows: (load, list(rows)))
+    assert (job.result(), runs) == ([1, 2], 1)
+
+
+def test_a_task_that_runs_at_most_once_is_not_replayed_for_an_object(app, caplog):
+    job, runs = run_import(app, lambda _: (load, range(1, 3)), at_most_once=True)
+    assert (job.result(), runs) == ([1, 2], 1)
+    assert "called again with the objects of its failed call" in caplog.text
+
+
+@pytest.mark.parametrize("kind", ["closure", "changed dict"])
+def test_a_task_that_runs_at_most_once_fails_rather_than_reuse_what_was_consumed(app, kind, caplog):
+    job, runs = run_import(app, CALLS[kind], at_most_once=True)
+    assert (job.status, runs) == ("failed", 1)
+    assert "make them inside the step's function" in caplog.text
+
+
+def test_eager_mode_makes_new_arguments_and_skips_the_saved_steps():
+    charges = []
+    with Rota("memory://", eager=True) as app:
+
+        @app.task(keep_result=True)
+        def restock() -> list[int]:
+            job = current_job()
+            job.step("charge", charges.append, 1)
+            job.sleep("pause", "1d")
+            return job.using(retry="1h").step("load", load, iter([1, 2]))
+
+        assert (restock.enqueue().result(), charges) == ([1, 2], [1])
+
+
+@pytest.mark.parametrize("delay", [0, 0.01])
+def test_the_replay_waits_for_a_running_step_of_another_branch(app, delay):
+    charges = []
+
+    async def charge() -> None:
+        charges.append(1)
+        await asyncio.sleep(0.15)
+
+    @app.task(keep_result=True, max_attempts=1)
+    async def restock() -> list[int]:
+        job = current_job()
+        async with asyncio.TaskGroup() as group:
+            group.create_task(job.astep("charge", charge))
+            loading = group.create_task(job.using(retry=delay).astep("load", load, iter([1, 2])))
+        return loading.result()
+
+    job = restock.enqueue()
+    eventually(lambda: app.drain() and job.refresh().status == "succeeded")
+    assert (job.result(), charges) == ([1, 2], [1])
+    assert "warning" not in {step.kind for step in job.steps()}
