@@ -88,4 +88,4 @@ def test_a_rate_that_equals_the_quota_keeps_it_and_uses_it(
         assert min(windows) > period
         assert period / median(windows) >= 0.97
 
-    World("once", 0).check(scenario)
+    World("once", 1).check(scenario)

@@ -408,7 +408,8 @@ class Rota:
 
     def declare(self) -> None:
         """Record every task's declared defaults in the store, as a worker does at startup."""
-        declarations.declare(self.store, self.tasks.values(), self.now())
+        declarations.lengthen_app_retentions(self.store, self.tasks.values(), self._settings.retention)
+        declarations.declare(self.store, self.tasks.values(), self._settings.retention, self.now())
 
     adeclare = async_variant(declare)
 
@@ -768,6 +769,7 @@ class Rota:
             self.tasks,
             served,
             self._settings.kept,
+            self._settings.retention,
             clocks,
             self._hooks,
             self._runtime,

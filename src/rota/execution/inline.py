@@ -58,7 +58,7 @@ from rota.rules.workers.leases import INLINE_NAME
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.transactions.scope import ConnectionScope
-from rota.tasks.declaration.stored import kept_of_unknown, settle_retentions
+from rota.tasks.declaration.stored import declare_retentions, kept_of_unknown
 from rota.tasks.events import Event, ended, log_event, log_ignored_outcome, lost
 from rota.tasks.hooks.registry import Hooks
 from rota.tasks.limits.registry import LimitRegistry
@@ -102,6 +102,8 @@ class InlineConfig:
     """`None` means all queues."""
     kept: frozenset[State]
     """The final states whose jobs are retained."""
+    retention: dict[State, Micros]
+    """The app's retention."""
     clocks: Clocks
     hooks: Hooks
     runtime: Runtime
@@ -177,7 +179,8 @@ def _recording(config: InlineConfig) -> Iterator[HistoryRecorder | None]:
 def _registered_worker(config: InlineConfig) -> Iterator[str]:
     """Register a worker in the store for the duration of the block, and yield its id."""
     starts.check_store(config.store, config.tasks.values())
-    settle_retentions(config.store, config.tasks.values(), config.clocks.now())  # whichever process prunes goes by them
+    # Whichever process prunes goes by these retentions.
+    declare_retentions(config.store, config.tasks.values(), config.retention, config.clocks.now())
     if uses_logs(config.tasks.values()):
         extended(config.store, needs="save_logs")
     if config.limits is not None:
@@ -454,4 +457,6 @@ def _worker_row(config: InlineConfig) -> WorkerRow:
         limits=[] if config.limits is None else config.limits.concurrency_limits,
         records_starts=implements(config.store, "record_starts"),
         task_versions=task_versions(config.tasks.values()),
+        retentions={name: task.retention for name, task in config.tasks.items() if task.retention},
+        app_retention=config.retention,
     )

@@ -75,6 +75,8 @@ class WorkerRow(Struct, frozen=True):
     """The most slots that the worker gives to single queues."""
     supervisor: str | None = None
     """The name of the supervisor that has started the worker and would replace it."""
+    app_retention: dict[State, Micros] | None = None
+    """The retention of the worker's app in every final state, or `None` if it is not reported, as by 0.6.0."""
 
     @property
     def claims(self) -> bool:

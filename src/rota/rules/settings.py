@@ -38,6 +38,11 @@ class Settings(Struct, frozen=True):
     keeps_all: bool = False
     """Whether even a task's own retention of 0 deletes no job as it finishes, as in tests."""
 
+    @property
+    def retention(self) -> dict[State, Micros]:
+        """The `ages` of every final state, with `NEVER` for forever."""
+        return dict.fromkeys(sorted(FINAL), NEVER) | self.ages
+
     def kept_with(self, own: Retention) -> frozenset[State]:
         """Return `kept` for a task with this retention."""
         return frozenset(state for state in FINAL if self.keeps_all or own.get(state, state in self.kept))

@@ -22,6 +22,7 @@ from rota.model import FINAL, Filter, LimitRow, ScheduleRecords, State, Transiti
 from rota.rules.settings import Settings
 from rota.stores import Store, open_store
 from rota.stores.fallback import extended, implements
+from rota.stores.shared.app_retentions import change_app_retentions
 from rota.testing.transactions import StoreUnderTest, TransactionHost
 
 _BATCH_SIZE = 500
@@ -127,6 +128,7 @@ def empty_store(store: Store) -> None:
     if implements(store, "prune_tasks"):
         store.declare([replace(task, retention={}) for task in store.declarations() if task.retention])
         extended(store).save_prune_positions({})
+        change_app_retentions(store, lambda _: {})
     while sizes := extended(store).list_key_sizes(_BATCH_SIZE):
         extended(store).set_key_sizes([replace(each, size=None) for each in sizes])
     while keys := extended(store).schedule_keys(_BATCH_SIZE):

@@ -253,7 +253,8 @@ class Heartbeat:
 
     def _rejoin(self, worker: str) -> None:
         """Rejoin under a new id after the lease was lost. The jobs in flight now belong to other workers."""
-        declare(self._store, self._app.tasks.values(), self._app.now())  # the store may have been emptied or restored
+        # The store may have been emptied or restored.
+        declare(self._store, self._app.tasks.values(), self._app._settings.retention, self._app.now())
         row = self._registration.new_row()
         before = monotonic()
         self._store.join(row, self._app.now())

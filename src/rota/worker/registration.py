@@ -35,6 +35,7 @@ class Registration:
         task_versions: Mapping[str, int] | None = None,
         retentions: Mapping[str, dict[State, Micros]] | None = None,
         queue_slots: Mapping[str, int] | None = None,
+        app_retention: dict[State, Micros] | None = None,
     ) -> None:
         host = socket.gethostname()
         self.row = WorkerRow(
@@ -52,6 +53,7 @@ class Registration:
             task_versions=dict(task_versions or {}),
             retentions=dict(retentions or {}),
             queue_slots=dict(queue_slots or {}),
+            app_retention=app_retention,
         )
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

@@ -63,7 +63,7 @@ def join_store(
             store = app.store.twin()
             channel = _open_channel(store)
             try:
-                declare(store, app.tasks.values(), app.now())
+                declare(store, app.tasks.values(), app._settings.retention, app.now())
                 _begin_starts(app, store, registration)
                 able = implements(store, "ask_workers")
                 registration.activate(replace(registration.row, takes_requests=able, quiet=registration.quiet))

@@ -148,6 +148,7 @@ class Worker(Generic[AppT]):
             task_versions(app.tasks.values()),
             {name: task.retention for name, task in app.tasks.items() if task.retention},
             queue_slots,
+            app._settings.retention,
         )
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns, queue_slots, prefetch)
         self._poll = poll_seconds
@@ -489,7 +490,7 @@ class Worker(Generic[AppT]):
         self.liveness.joined(self._registration.id)
         self._heartbeat.start()
         trouble = FaultReport(store, self._registration, self.app.now)
-        self._pruner = Pruner(store, self.app._settings.ages, self.app.now, trouble, list(self.app.tasks.values()))
+        self._pruner = Pruner(store, self.app._settings.retention, self.app.now, trouble, self.app.tasks)
         self._pruner.start()
         if dispatcher.history is not None:
             dispatcher.history.worker = lambda: self._registration.row

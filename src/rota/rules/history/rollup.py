@@ -13,7 +13,16 @@ from msgspec.structs import astuple, replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Activity, Depth, HistoryRange, State, Unfinished
-from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, STREAKS, STREAKS_VERSION, WORKERS
+from rota.rules.history.series import (
+    APP_RETENTIONS,
+    AUDIT,
+    AUDIT_JOBS,
+    AUDIT_SUBJECTS,
+    RESUMED,
+    STREAKS,
+    STREAKS_VERSION,
+    WORKERS,
+)
 from rota.rules.queues.pauses import is_queue_paused, last_resume
 
 MINUTE: Micros = 60 * SECOND
@@ -178,6 +187,7 @@ def all_series(index: Index) -> list[str]:
         WORKERS,
         STREAKS,
         STREAKS_VERSION,
+        APP_RETENTIONS,
         AUDIT,
         AUDIT_SUBJECTS,
         *AUDIT_JOBS,

@@ -36,6 +36,7 @@ from rota.model.batches import Group, group_in
 from rota.model.jobs import FIELDS, Is, fields
 from rota.model.lasting_keys import REQUEST_SPAN
 from rota.model.queries import VersionCount
+from rota.stores.shared import worker_retentions
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 from rota.stores.shared.unread import Undelivered
 
@@ -157,7 +158,6 @@ _attempt = msgpack.Decoder(Attempt).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
 _tasks = msgpack.Decoder(list[tuple[str, list[Any], Micros | None, bool, str, str]]).decode
-_retentions = json.Decoder(dict[str, dict[State, Micros]]).decode
 retention = json.Decoder(dict[State, Micros]).decode
 _encode = msgpack.Encoder().encode
 
@@ -424,12 +424,13 @@ def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
     rows = [
         WorkerRow(
-            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, _retentions(kept),
-            *steering, slots or {}, supervisor,
+            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, retentions,
+            *steering, slots or {}, supervisor, app_retention,
         )
         for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering, slots, supervisor
         in _workers(reply)
         for values in [cast(_Worker, known(row, _Worker))]
+        for retentions, app_retention in [worker_retentions.decode(kept)]
     ]  # fmt: skip
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from rota._utils.clock import Micros
 from rota.model import State
@@ -15,12 +15,31 @@ from rota.stores.fallback import extended
 Ages = Mapping[State, Micros]
 
 
-def prune(store: Store, ages: Ages, limit: int, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
-    """Like `Store.prune`, but the jobs of the tasks in `own` are kept as long as these say."""
+def prune(
+    store: Store,
+    ages: Ages,
+    limit: int,
+    now: Micros | None,
+    own: Mapping[str, Retention],
+    out_of_time: Callable[[], bool] | None = None,
+) -> dict[State, int]:
+    """Like `Store.prune`, but the jobs of the tasks in `own` are kept as long as these say.
+
+    Passing the kept jobs can take long. Once it is `out_of_time`, it saves how far it has come and returns.
+    """
     shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
     deleted = dict.fromkeys(ages, 0) | store.prune(shared, limit, now)
     if len(shared) < len(ages):
-        _apply(store, {state: ages[state] for state in ages.keys() - shared.keys()}, own, deleted, limit, now, dry_run=False)
+        _apply(
+            store,
+            {state: ages[state] for state in ages.keys() - shared.keys()},
+            own,
+            deleted,
+            limit,
+            now,
+            dry_run=False,
+            out_of_time=out_of_time,
+        )
     return deleted
 
 
@@ -41,6 +60,7 @@ def _apply(
     limit: int,
     now: Micros | None,
     dry_run: bool,
+    out_of_time: Callable[[], bool] | None = None,
 ) -> None:
     """Apply the rules of these states until `counts` sum to `limit`. The rule that has waited longest goes first."""
     pruner, current = extended(store), store.vitals().now if now is None else now
@@ -51,7 +71,9 @@ def _apply(
         if (left := limit - sum(counts.values())) <= 0:
             break
         position = positions.get(name, start)
-        count, reached = pruner.prune_tasks(rules[name], position.finished_at, left, now, dry_run=dry_run)
+        count, reached = pruner.prune_tasks(
+            rules[name], position.finished_at, left, now, dry_run=dry_run, out_of_time=out_of_time
+        )
         counts[rules[name].state] += count
         if reached != position.finished_at:
             positions[name] = PrunePosition(reached, position.began)

@@ -38,6 +38,7 @@ from rota.model.workflows import Continuation
 from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import CONTINUED, stored_name
 from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.shared import worker_retentions
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 from rota.stores.sql.outcomes import End
 
@@ -381,7 +382,7 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
         "excluded": as_json(worker.excluded) if worker.excluded else None,
         "task_versions": as_json(worker.task_versions) if worker.task_versions else None,
         "fault": worker.fault,
-        "retentions": as_json(worker.retentions) if worker.retentions else None,
+        "retentions": worker_retentions.encode(worker),
         "takes_requests": worker.takes_requests,
         "quiet": worker.quiet,
         "queue_slots": as_json(worker.queue_slots) if worker.queue_slots else None,
@@ -402,9 +403,10 @@ def worker(row: Row) -> WorkerRow:
     fields[14] = bool(row[14])
     fields[15] = msgspec.json.decode(row[15] or "[]")
     fields[16] = msgspec.json.decode(row[16] or "{}")
-    fields[18] = msgspec.json.decode(row[18] or "{}", type=dict[str, dict[State, Micros]])
+    fields[18], app_retention = worker_retentions.decode(row[18])
     fields[19], fields[21] = bool(row[19]), bool(row[21])
     fields[22] = msgspec.json.decode(row[22] or "{}")
+    fields.append(app_retention)
     return WorkerRow(*fields)
 
 

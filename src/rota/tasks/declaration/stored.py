@@ -2,35 +2,90 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros
-from rota.errors import StoreError
-from rota.model import FINAL, State, TaskRow
+from rota._utils.clock import SECOND, Micros
+from rota._utils.formats import format_duration
+from rota.errors import StoreError, StoreSealed, StoreUnavailable
+from rota.model import FINAL, NEVER, State, TaskRow, WorkerRow
 from rota.model.admin import Retention
-from rota.rules.retention import longest
+from rota.rules import retention
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.shared.app_retentions import ByTask, change_app_retentions, read_app_retentions
 from rota.tasks.task import Task, declarations
+
+log = logging.getLogger("rota")
+_MAX_LOGGED_TASKS = 5
 
 Tasks = Iterable[Task[..., Any, Any]]
 
 
-def declare(store: Store, tasks: Tasks, now: Micros | None) -> None:
+def declare(store: Store, tasks: Tasks, app: Retention, now: Micros | None) -> None:
     """Store the tasks' defaults. A retention is not shortened while a live worker keeps the task's jobs for longer."""
-    store.declare(with_longest(store, list(tasks), extended(store).retentions(), now))
+    stored = extended(store).retentions()
+    rows = with_longest(store, list(tasks), stored, now)
+    store.declare(rows)
+    if changed := {row.name: row.retention for row in rows if row.retention != stored.get(row.name, {})}:
+        apps: ByTask = {}
+        with suppress(StoreError):  # only the log needs them
+            apps = read_app_retentions(store)
+        _log_shortened(_in_force(stored, apps), _in_force(stored | changed, {**dict.fromkeys(changed, app), **apps}))
 
 
-def settle_retentions(store: Store, tasks: Tasks, now: Micros | None) -> dict[str, Retention]:
-    """Like `declare`, for those tasks whose retention differs from the stored one. Return all that are stored then."""
-    stored: dict[str, Retention] = dict(extended(store).retentions())
-    differing = [task for task in tasks if task.retention != stored.get(task.name, {})]
-    if changed := [row for row in with_longest(store, differing, stored, now) if row.retention != stored.get(row.name, {})]:
-        store.declare(changed)
-    return stored | {row.name: row.retention for row in changed}
+def declare_retentions(store: Store, tasks: Tasks, app: Retention, now: Micros | None) -> None:
+    """Store the retentions of these tasks and of their app, for a process that runs jobs but does not prune."""
+    tasks = list(tasks)
+    apps = lengthen_app_retentions(store, tasks, app)
+    _settle_own_retentions(store, tasks, apps, now)
+
+
+def lengthen_app_retentions(store: Store, tasks: Tasks, app: Retention) -> ByTask:
+    """Store the app's retention for its tasks, and return all that are stored. Only a worker that prunes shortens one."""
+    tasks = list(tasks)
+
+    def lengthened(stored: ByTask) -> ByTask:
+        names = [task.name for task in tasks if stored.get(task.name) != app]
+        return {**stored, **{name: retention.longest(app, stored.get(name, {})) for name in names}}
+
+    try:
+        return change_app_retentions(store, lengthened)[1]
+    except StoreUnavailable:
+        raise
+    except StoreError as error:  # a database role may lack the grant
+        log.debug("the app's retention could not be stored: %s", error)
+        return {}
+
+
+def settle_retentions(
+    store: Store, tasks: Tasks, app: Retention, now: Micros | None
+) -> tuple[dict[State, Micros], dict[str, Retention]]:
+    """Store the retentions in force for a live worker's tasks, and return what it prunes by; see `retention.for_worker`."""
+    tasks = list(tasks)
+    live: list[WorkerRow] = []
+
+    def settled(stored: ByTask) -> ByTask:
+        nonlocal live
+        live = _live_workers(store, now)  # read after the retentions, so that it has the workers that settled them
+        return {**stored, **retention.of_apps((task.name for task in tasks), app, stored, live)}
+
+    try:
+        before, apps = change_app_retentions(store, settled)
+    except (StoreUnavailable, StoreSealed):
+        raise
+    except StoreError as error:  # a database role may lack the grant
+        log.debug("only the jobs of this app's tasks are pruned, because other apps' periods are unknown: %s", error)
+        apps = settled({})
+        return retention.for_worker(app, _settle_own_retentions(store, tasks, apps, now), apps, live, spare_unknown=True)
+    if apps != before:
+        own = extended(store).retentions()
+        _log_shortened(_in_force(own, before), _in_force(own, apps))
+    return retention.for_worker(app, _settle_own_retentions(store, tasks, apps, now), apps, live)
 
 
 def with_longest(
@@ -40,18 +95,63 @@ def with_longest(
     rows = declarations(tasks)
     if all(row.retention == stored.get(row.name, {}) for row in rows):
         return rows
-    current = store.vitals().now if now is None else now
-    live = [(set(each.tasks), each.retentions) for each in store.workers() if each.lease_until > current and not each.trouble]
+    live = [(set(worker.tasks), worker) for worker in _live_workers(store, now)]
     for at, task in enumerate(tasks):
-        others = [own.get(task.name, {}) for known, own in live if task.name in known]
-        rows[at] = replace(rows[at], retention=longest([task.retention, *others], task.client.app._settings.ages))
+        workers = [worker for known, worker in live if task.name in known]
+        if task.retention or any(task.name in worker.retentions for worker in workers):
+            app = task.client.app._settings.retention
+            own = retention.longest_own(task.name, task.retention, app, stored.get(task.name, {}), workers)
+            rows[at] = replace(rows[at], retention=own)
     return rows
 
 
 def kept_of_unknown(store: Store, task: str, usual: frozenset[State]) -> frozenset[State]:
     """Return the final states in which the job of a task without code here stays. `usual` are the app's."""
+    if usual == FINAL:
+        return FINAL
     try:
-        own = {} if usual == FINAL else extended(store).retentions().get(task, {})
+        kept = _in_force(extended(store).retentions(), read_app_retentions(store)).get(task, {})
     except StoreError:
         return FINAL  # pruning decides later
-    return usual | {state for state, age in own.items() if age}
+    return usual | {state for state, age in kept.items() if age}
+
+
+def _settle_own_retentions(store: Store, tasks: Tasks, apps: ByTask, now: Micros | None) -> ByTask:
+    """Store the tasks' own retentions where they differ from the stored ones. Return all that are stored then."""
+    stored = extended(store).retentions()
+    differing = [task for task in tasks if task.retention != stored.get(task.name, {})]
+    changed = [row for row in with_longest(store, differing, stored, now) if row.retention != stored.get(row.name, {})]
+    settled = stored | {row.name: row.retention for row in changed}
+    if changed:
+        store.declare(changed)
+        _log_shortened(_in_force(stored, apps), _in_force(settled, apps))
+    return settled
+
+
+def _live_workers(store: Store, now: Micros | None) -> list[WorkerRow]:
+    current = store.vitals().now if now is None else now
+    return [worker for worker in store.workers() if worker.lease_until > current and not worker.crashed]
+
+
+def _in_force(own: ByTask, apps: ByTask) -> ByTask:
+    return {**apps, **{task: {**apps.get(task, {}), **kept} for task, kept in own.items()}}
+
+
+def _log_shortened(before: ByTask, after: ByTask) -> None:
+    """Log each period that has become shorter, once for all its tasks."""
+    shortened: dict[tuple[State, Micros, Micros], list[str]] = {}
+    for task in sorted(before):
+        for state, old in before[task].items():
+            if (new := after[task].get(state, old)) < old:
+                shortened.setdefault((state, old, new), []).append(task)
+    for (state, old, new), tasks in shortened.items():
+        names = ", ".join(tasks[:_MAX_LOGGED_TASKS])
+        if len(tasks) > _MAX_LOGGED_TASKS:
+            names += f" and {len(tasks) - _MAX_LOGGED_TASKS} more"
+        log.warning(
+            "keep_%s is shortened from %s to %s for %s: older jobs will be deleted", state, _period(old), _period(new), names
+        )
+
+
+def _period(age: Micros) -> str:
+    return "forever" if age == NEVER else format_duration(age / SECOND)

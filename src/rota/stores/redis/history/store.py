@@ -9,13 +9,22 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import HistoryRange, HistoryRow
-from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, RESUMED, STACK_REQUESTS, STACKS, SUPERVISOR_REQUESTS
+from rota.rules.history.series import (
+    APP_RETENTIONS,
+    AUDIT,
+    AUDIT_JOBS,
+    AUDIT_SUBJECTS,
+    RESUMED,
+    STACK_REQUESTS,
+    STACKS,
+    SUPERVISOR_REQUESTS,
+)
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer import store as transfer
 from rota.stores.shared import transfer_lock
 
-_URGENT = frozenset({SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS})
-"""The series that an operator's commands write. They are written even at the server's memory limit."""
+_URGENT = frozenset({SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS})
+"""The series that an operator's commands and pruning write. They are written even at the server's memory limit."""
 
 
 class RedisHistory(RedisFeature):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping
+from collections.abc import Callable, Generator, Mapping
 
 from msgspec import json, msgpack
 
@@ -47,7 +47,14 @@ class RedisRetention(RedisFeature):
         return {name.decode(): records.retention(text) for name, text in zip(found[::2], found[1::2], strict=True)}
 
     def prune_tasks(
-        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+        self,
+        rule: PruneRule,
+        since: Micros,
+        limit: int,
+        now: Micros | None = None,
+        *,
+        dry_run: bool = False,
+        out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
         total, offset, more, tasks = 0, 0, True, dict.fromkeys(rule.tasks, True)
         while more and total < limit:
@@ -55,6 +62,8 @@ class RedisRetention(RedisFeature):
             reply = self._ready().run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *terms, now=now)
             count, more, since, offset = _pruned_tasks(reply)
             total += count
+            if out_of_time and out_of_time():
+                break
         return total, since
 
     def prune_positions(self) -> dict[str, PrunePosition]:

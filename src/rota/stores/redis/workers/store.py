@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from msgspec import json, msgpack
+from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
@@ -13,6 +13,7 @@ from rota.stores.redis import acl, records
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis.client import MAX_PER_SCRIPT, batched
 from rota.stores.redis.feature import RedisFeature
+from rota.stores.shared import worker_retentions
 from rota.stores.shared.lifecycle import Once
 
 
@@ -31,7 +32,7 @@ class RedisWorkers(RedisFeature):
             worker.excluded or None,
             worker.task_versions or None,
             worker.fault,
-            json.encode(worker.retentions).decode() if worker.retentions else None,
+            worker_retentions.encode(worker),
             worker.takes_requests,
             worker.quiet,
             worker.queue_slots or None,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 
 import msgspec
@@ -75,7 +75,14 @@ class SqlRetention(SqlFeature):
         return {name: rows.retention(text) for name, text in self._database.read("retentions", {})}
 
     def prune_tasks(
-        self, rule: PruneRule, since: Micros, limit: int, now: Micros | None = None, *, dry_run: bool = False
+        self,
+        rule: PruneRule,
+        since: Micros,
+        limit: int,
+        now: Micros | None = None,
+        *,
+        dry_run: bool = False,
+        out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
         """Implement `ExtendedStore.prune_tasks`."""
         database = self._database
@@ -92,7 +99,7 @@ class SqlRetention(SqlFeature):
                 if len(times) < found:  # the limit is reached, or another process is deleting the rest
                     return total + len(times), max(times) if total + len(times) == limit else since
             total, since = total + found, until + 1
-            if examined < _WINDOW:
+            if examined < _WINDOW or (out_of_time and out_of_time()):
                 break
         if total and not dry_run:
             self._after_change(now)
