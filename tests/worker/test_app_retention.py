@@ -164,3 +164,12 @@ def test_a_worker_that_is_refused_the_stored_periods_prunes_only_its_own_tasks(a
     with closing(sqlite3.connect(store_url.removeprefix("sqlite:///"))) as database:
         database.execute("create trigger refuse before insert on rota_metrics begin select raise(abort, 'refused'); end")
     assert left_by_burst(app_with("fix", history=False)) == ["charge"]
+
+
+@pytest.mark.parametrize("method", ["drain", "declare"])
+def test_a_first_period_or_one_that_moves_to_the_app_is_no_shortening(app_with, caplog, method):
+    old = app_with()
+    old.task(lambda: None, name="charge", keep_succeeded="1h", keep_cancelled="90d")
+    getattr(old, method)()
+    left_by_burst(app_with("charge", keep_cancelled="90d"))
+    assert shortenings(caplog) == []

@@ -408,8 +408,8 @@ class Rota:
 
     def declare(self) -> None:
         """Record every task's declared defaults in the store, as a worker does at startup."""
-        declarations.lengthen_app_retentions(self.store, self.tasks.values(), self._settings.retention)
         declarations.declare(self.store, self.tasks.values(), self._settings.retention, self.now())
+        declarations.lengthen_app_retentions(self.store, self.tasks.values(), self._settings.retention)
 
     adeclare = async_variant(declare)
 

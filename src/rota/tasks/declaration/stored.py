@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import replace
@@ -29,24 +28,26 @@ Tasks = Iterable[Task[..., Any, Any]]
 def declare(store: Store, tasks: Tasks, app: Retention, now: Micros | None) -> None:
     """Store the tasks' defaults. A retention is not shortened while a live worker keeps the task's jobs for longer."""
     stored = extended(store).retentions()
-    rows = with_longest(store, list(tasks), stored, now)
+    tasks = list(tasks)
+    rows = with_longest(store, tasks, stored, now)
+    changed = {row.name: row.retention for row in rows if row.retention != stored.get(row.name, {})}
+    if not changed:
+        store.declare(rows)
+        return
+    before, apps = lengthen_app_retentions(store, tasks, app)  # first, in case a period has moved from a task to its app
     store.declare(rows)
-    if changed := {row.name: row.retention for row in rows if row.retention != stored.get(row.name, {})}:
-        apps: ByTask = {}
-        with suppress(StoreError):  # only the log needs them
-            apps = read_app_retentions(store)
-        _log_shortened(_in_force(stored, apps), _in_force(stored | changed, {**dict.fromkeys(changed, app), **apps}))
+    _log_shortened(_in_force(stored, before), _in_force(stored | changed, apps))
 
 
 def declare_retentions(store: Store, tasks: Tasks, app: Retention, now: Micros | None) -> None:
     """Store the retentions of these tasks and of their app, for a process that runs jobs but does not prune."""
     tasks = list(tasks)
-    apps = lengthen_app_retentions(store, tasks, app)
-    _settle_own_retentions(store, tasks, apps, now)
+    before, apps = lengthen_app_retentions(store, tasks, app)
+    _settle_own_retentions(store, tasks, before, apps, now)
 
 
-def lengthen_app_retentions(store: Store, tasks: Tasks, app: Retention) -> ByTask:
-    """Store the app's retention for its tasks, and return all that are stored. Only a worker that prunes shortens one."""
+def lengthen_app_retentions(store: Store, tasks: Tasks, app: Retention) -> tuple[ByTask, ByTask]:
+    """Store the app's retention for its tasks, unless that shortens one. Return all stored ones, from before and after."""
     tasks = list(tasks)
 
     def lengthened(stored: ByTask) -> ByTask:
@@ -54,12 +55,12 @@ def lengthen_app_retentions(store: Store, tasks: Tasks, app: Retention) -> ByTas
         return {**stored, **{name: retention.longest(app, stored.get(name, {})) for name in names}}
 
     try:
-        return change_app_retentions(store, lengthened)[1]
+        return change_app_retentions(store, lengthened)
     except StoreUnavailable:
         raise
     except StoreError as error:  # a database role may lack the grant
         log.debug("the app's retention could not be stored: %s", error)
-        return {}
+        return {}, {}
 
 
 def settle_retentions(
@@ -81,11 +82,8 @@ def settle_retentions(
     except StoreError as error:  # a database role may lack the grant
         log.debug("only the jobs of this app's tasks are pruned, because other apps' periods are unknown: %s", error)
         apps = settled({})
-        return retention.for_worker(app, _settle_own_retentions(store, tasks, apps, now), apps, live, spare_unknown=True)
-    if apps != before:
-        own = extended(store).retentions()
-        _log_shortened(_in_force(own, before), _in_force(own, apps))
-    return retention.for_worker(app, _settle_own_retentions(store, tasks, apps, now), apps, live)
+        return retention.for_worker(app, _settle_own_retentions(store, tasks, {}, apps, now), apps, live, spare_unknown=True)
+    return retention.for_worker(app, _settle_own_retentions(store, tasks, before, apps, now), apps, live)
 
 
 def with_longest(
@@ -116,15 +114,19 @@ def kept_of_unknown(store: Store, task: str, usual: frozenset[State]) -> frozens
     return usual | {state for state, age in kept.items() if age}
 
 
-def _settle_own_retentions(store: Store, tasks: Tasks, apps: ByTask, now: Micros | None) -> ByTask:
-    """Store the tasks' own retentions where they differ from the stored ones. Return all that are stored then."""
+def _settle_own_retentions(store: Store, tasks: Tasks, apps_before: ByTask, apps: ByTask, now: Micros | None) -> ByTask:
+    """Store the tasks' own retentions where they differ from the stored ones. Return all that are stored then.
+
+    It logs what has become shorter, also by the caller's change of the apps' retentions.
+    """
     stored = extended(store).retentions()
     differing = [task for task in tasks if task.retention != stored.get(task.name, {})]
     changed = [row for row in with_longest(store, differing, stored, now) if row.retention != stored.get(row.name, {})]
     settled = stored | {row.name: row.retention for row in changed}
     if changed:
         store.declare(changed)
-        _log_shortened(_in_force(stored, apps), _in_force(settled, apps))
+    if changed or apps != apps_before:
+        _log_shortened(_in_force(stored, apps_before), _in_force(settled, apps))
     return settled
 
 
