@@ -73,6 +73,12 @@ def test_polling_counts_once_a_key_has_used_the_attempts_of_a_job(site: Site) ->
     assert not site.failing()
 
 
+def test_a_task_that_may_poll_often_raises_no_alarm(site: Site) -> None:
+    site.rebuild = site.rebuild.using(max_attempts=100)
+    site.run("retry", 12)
+    assert not site.failing()
+
+
 @pytest.mark.all_stores
 def test_snoozes_and_errors_that_a_successor_made_up_for_do_not_count(site: Site) -> None:
     for _ in range(3):

@@ -43,8 +43,6 @@ _IN_A_ROW = 3
 """How many jobs must have failed since a task's last success. A rare task's one failure is no outage."""
 _ABANDONED_IN_A_ROW = 10
 """The same if `Abandon` is needed to reach the number: it is a decision about one job's input."""
-_POLLS_IN_A_ROW = 10
-"""How many jobs of one key must have been superseded before those that raised `Retry` count, unless `max_attempts` is lower."""
 _MIN_FAILURES = 5
 """How many failures make a share."""
 _MIN_JOBS = 20
@@ -337,7 +335,7 @@ def find_outages(
 def _counted_failures(chain: Chain, succeeded_at: Micros) -> list[FailedJob]:
     """Return the superseded jobs that count like retrying ones, given their task's last success."""
     jobs = chain.failures
-    if len(jobs) < min(chain.successor.max_attempts, _POLLS_IN_A_ROW):
+    if len(jobs) < chain.successor.max_attempts:  # a single job could have polled this often too
         jobs = [job for job in jobs if job.error_type != RETRY]
     if chain.successor.state.final and chain.successor.superseded_by is None:
         # The chain does not lead to the key's next job, so any success ends it.
