@@ -85,3 +85,17 @@ def test_workers_that_are_replaced_within_the_grace_period_still_rescue() -> Non
         world.settle()
 
     World("plain", 0).check(scenario)
+
+
+def test_a_worker_that_has_left_starts_no_job_that_a_stalled_thread_still_holds() -> None:
+    def scenario(world: World) -> None:
+        link = world.start_worker(1)
+        world.kernel.sleep(1)
+        worker = world.workers[link]
+        id = worker._registration.id
+        assert worker._slots.owns(id)
+        world.stop(link, 0)
+        world.wait_until(worker._ended.is_set, every=0.01)
+        assert not worker._slots.owns(id)
+
+    World("plain", 0).check(scenario)

@@ -55,6 +55,8 @@ class Registration:
             queue_slots=dict(queue_slots or {}),
             app_retention=app_retention,
         )
+        self._owner: str | None = self.row.id
+        """The id under which claims are valid, or `None` once the worker has given them up."""
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""
         self.renewed_at = 0.0
@@ -78,12 +80,17 @@ class Registration:
     def activate(self, row: WorkerRow, joined_at: float = -math.inf) -> None:
         """Use this row. Its lease counts from `joined_at`, when the request to join was sent: the reply may have been slow."""
         self.row = row
+        self._owner = row.id
         self.needs_rejoin = False
         self.renewed_at = joined_at
 
+    def give_up_claims(self) -> None:
+        """Let no claimed job start any more. Leaving the store requeues the jobs that a stalled thread may still hold."""
+        self._owner = None
+
     def owns(self, worker: str) -> bool:
         """Return whether jobs claimed under this id certainly still belong to this worker."""
-        return worker == self.row.id and (monotonic() - self.renewed_at) * SECOND <= self.row.lease
+        return worker == self._owner and (monotonic() - self.renewed_at) * SECOND <= self.row.lease
 
     @property
     def lease_expired(self) -> bool:

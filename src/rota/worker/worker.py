@@ -532,6 +532,7 @@ class Worker(Generic[AppT]):
             bounded(self._dispatcher.job_logs.stop)
         if self._history is not None:
             bounded(self._history.stop)
+        self._registration.give_up_claims()
         self._slots.starts.close()
         self._threads.close()
         if self._coroutines is not None:
