@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 
 from rota import Rota, current_job
+from support.patience import PATIENCE
 from support.workers import eventually
 
 
@@ -37,6 +38,7 @@ class Reader:
 CALLS = {
     "iterator": lambda rows: (load, rows),
     "changed dict": lambda rows: (load, {"rows": list(rows)}),
+    "changed attribute": lambda rows: (Reader({"rows": list(rows)}).load,),
     "object": lambda rows: (load, Reader(rows)),
     "method": lambda rows: (Reader(rows).load,),
     "closure": lambda rows: (lambda: load(rows),),
@@ -97,7 +99,7 @@ def test_a_task_that_runs_at_most_once_is_not_replayed_for_an_object(app, caplog
     assert "called again with the objects of its failed call" in caplog.text
 
 
-@pytest.mark.parametrize("kind", ["closure", "changed dict"])
+@pytest.mark.parametrize("kind", CALLS)
 def test_a_task_that_runs_at_most_once_fails_rather_than_reuse_what_was_consumed(app, kind, caplog):
     job, runs = run_import(app, CALLS[kind], at_most_once=True)
     assert (job.status, runs) == ("failed", 1)
@@ -138,3 +140,32 @@ def test_the_replay_waits_for_a_running_step_of_another_branch(app, delay):
     eventually(lambda: app.drain() and job.refresh().status == "succeeded")
     assert (job.result(), charges) == ([1, 2], [1])
     assert "warning" not in {step.kind for step in job.steps()}
+
+
+def test_a_retry_whose_objects_are_intact_does_not_repeat_the_step_around_it(app, tmp_path):
+    charges = []
+
+    def pay() -> list[int]:
+        charges.append(1)
+        with (tmp_path / "log").open("w") as log:
+            return current_job().using(retry=0).step("load", lambda log: load([1]), log)
+
+    job = app.task(lambda: current_job().step("pay", pay), name="order", keep_result=True).enqueue()
+    app.drain()
+    assert (job.result(), charges) == ([1], [1])
+
+
+def test_a_retry_whose_objects_are_intact_does_not_wait_for_another_branch(app):
+    @app.task(max_attempts=1)
+    async def restock() -> None:
+        job, is_loaded = current_job(), asyncio.Event()
+
+        async def branch() -> None:
+            await job.using(retry=0).astep("load", load, range(2))
+            is_loaded.set()
+
+        await asyncio.wait_for(asyncio.gather(branch(), job.astep("watch", is_loaded.wait)), PATIENCE)
+
+    job = restock.enqueue()
+    app.drain()
+    assert job.refresh().status == "succeeded"

@@ -2,6 +2,7 @@
 
 To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
 A failed call may have consumed its arguments, so the task runs again and makes new ones, unless they are known to be fresh.
+Where a replay does harm of its own, it takes evidence that they were used.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from rota._utils.threads import sleep
 from rota.codec import failure_of
 from rota.execution.attempt_error import StepTimeout
 from rota.execution.conflicts import ConflictGuard
+from rota.execution.steps.branches import Branches
 from rota.execution.steps.errors import failed_try
 from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
@@ -61,6 +63,7 @@ class StepAttempts:
         self,
         run: Run,
         journal: Journal,
+        branches: Branches,
         call: Call,
         inputs: StepInputs,
         options: StepOptions | None,
@@ -68,6 +71,7 @@ class StepAttempts:
     ) -> None:
         self._run = run
         self._journal = journal
+        self._branches = branches
         self._call = call
         self._inputs = inputs
         self._options = None if options is None else _with_task_defaults(options, run)
@@ -80,6 +84,7 @@ class StepAttempts:
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
             call.has_attempts = True
+            inputs.note_lengths()
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
                 run.fail(error)
 
@@ -90,9 +95,9 @@ class StepAttempts:
             await self._wait_until_due(last)
         if self._needs_new_inputs:
             await self._end_run(last)
-        if self._call.number and self._run.attempt.task.at_most_once and not self._inputs.are_fresh():
+        if self._call.number and not self._inputs.are_fresh():
             log.warning(
-                "job %s (%s) runs at most once, so the step %r is called again with the objects of its failed call: "
+                "job %s (%s): the step %r is called again with the objects of its failed call: "
                 "make any object that a call consumes inside the step's function",
                 self._run.job.id, self._run.job.task, self._call.step,
             )  # fmt: skip
@@ -158,7 +163,7 @@ class StepAttempts:
         if is_last:
             call.failed_attempts = last.number
             return False
-        self._needs_new_inputs = not self._may_reuse_inputs(resources)
+        self._needs_new_inputs = not self._may_reuse_inputs(resources, avoids_replay=not self._is_alone())
         return True
 
     async def _repeat(self, error: Exception, resources: StepResources) -> bool:
@@ -187,11 +192,19 @@ class StepAttempts:
                 raise Suspend(0, self._reason(_CONFLICT), rolls_back=must_roll_back)
         return True
 
-    def _may_reuse_inputs(self, resources: StepResources) -> bool:
+    def _may_reuse_inputs(self, resources: StepResources, *, avoids_replay: bool = False) -> bool:
         """Return whether the next call may get the same arguments, and the same per-job resources of the task."""
         if self._run.attempt.task.at_most_once:  # a mere doubt must not repeat its code outside steps
             return not self._inputs.are_used()
-        return self._inputs.are_fresh() and not resources.own.shared
+        if resources.own.shared:
+            return False
+        if avoids_replay:
+            return not self._inputs.are_used()
+        return self._inputs.are_fresh()
+
+    def _is_alone(self) -> bool:
+        """A replay would repeat a step around this one, and it waits for other branches, which may win a race meanwhile."""
+        return self._call.flow is self._run.attempt.thread_or_task and self._branches.in_progress() == [self._call]
 
     @contextmanager
     def timed(self) -> Iterator[None]:

@@ -27,7 +27,7 @@ _MAX_LINGER = 600.0
 _MAX_TRANSIT = 5.0
 """Seconds that a pool's thread has to wake up and show whether its new work is the job's."""
 _GRACE = 0.05
-"""Seconds that other branches have to come to their next call before a wait with `suspend=True` ends the run."""
+"""Seconds that other branches have to come to their next call before a due retry or `suspend=True` ends the run."""
 _MIN_POLL, _MAX_POLL = 0.001, 0.1
 """Seconds between two looks at a busy branch."""
 
@@ -275,7 +275,9 @@ class Branches:
         if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
             return left  # for a thread that is in no snapshot
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
-        if any(call.suspends or call.needs_new_run for call in self._parked):
+        if now >= since + _GRACE and any(call.needs_new_run for call in self._parked):
+            return None
+        if any(call.suspends for call in self._parked):
             return left if (left := since + _GRACE - now) > 0 else None
         if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
             return pause

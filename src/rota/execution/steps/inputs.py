@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+import itertools
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sized
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from functools import partial
+from io import IOBase
 from pathlib import PurePath
-from types import FunctionType, NoneType
+from types import FunctionType, ModuleType, NoneType
 from typing import Any
 from uuid import UUID
 
 from rota.codec.steps.arguments import StepArguments
 
 _IMMUTABLE = (NoneType, bool, int, float, str, bytes, Decimal, UUID, date, datetime, time, timedelta)
+_CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
 _MAX_DEPTH = 20
 """Both bounds are below those at which a digest leaves an argument out."""
@@ -34,6 +38,11 @@ class StepInputs:
         self._kwargs = kwargs
         self.arguments = StepArguments(function, args, kwargs)
         """The arguments, with their digest from before the function could change them."""
+        self._lengths: list[tuple[Sized, int]] = []
+
+    def note_lengths(self) -> None:
+        """Remember the lengths of the containers that the function can reach. Call this before the function."""
+        self._lengths = [(each, len(each)) for each in self._reachable() if type(each) in _CONTAINERS]
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
@@ -55,11 +64,42 @@ class StepInputs:
         return _are_plain([*self._args, *self._kwargs.values()]) and not self._have_changed()
 
     def are_used(self) -> bool:
-        """Return whether the function has changed an argument, or has had an iterator, such as a file."""
-        return self._have_changed() or any(issubclass(type(each), Iterator | AsyncIterator) for each in self.objects())
+        """Return whether the function has changed an argument, taken from a container, or had an iterator such as a file."""
+        if self._have_changed() or any(len(container) < length for container, length in self._lengths):
+            return True
+        return any(map(_is_consumable, self._reachable()))
+
+    def _reachable(self) -> Iterator[object]:
+        """Yield the function, its objects and its defaults, and their members and attributes."""
+        defaults = getattr(self._function, "__defaults__", None) or ()
+        for each in (self._function, *self.objects(), *defaults):
+            yield each
+            yield from _members(each)
 
     def _have_changed(self) -> bool:
         return StepArguments(self._function, self._args, self._kwargs).digest != self.arguments.digest
+
+
+def _members(value: Any) -> list[object]:
+    """Return the items of a container or the attributes of an object, without running any of its code."""
+    if type(value) is dict:
+        return list(itertools.islice(value.values(), _MAX_VALUES))
+    if type(value) in _CONTAINERS:
+        return list(itertools.islice(value, _MAX_VALUES))
+    if type(value) is ModuleType:
+        return []
+    try:
+        return list(object.__getattribute__(value, "__dict__").values())
+    except (AttributeError, TypeError):
+        return []
+
+
+def _is_consumable(value: Any) -> bool:
+    kind = type(value)
+    if issubclass(kind, IOBase):
+        with suppress(ValueError):  # it is closed
+            return bool(value.readable())
+    return issubclass(kind, Iterator | AsyncIterator) and kind not in (itertools.count, itertools.cycle)
 
 
 def _are_plain(values: list[Any]) -> bool:

@@ -102,7 +102,7 @@ class Steps:
             call.arguments = inputs.arguments
             if (saved := run_to_end(self._begin_step(call, scope))) is not None:
                 return self._replayed(call, codec, saved)
-            attempts = StepAttempts(self._run, self._journal, call, inputs, options, self._park)
+            attempts = StepAttempts(self._run, self._journal, self._branches, call, inputs, options, self._park)
             try:
                 while True:
                     transaction, resources = run_to_end(self._begin_attempt(call, scope, attempts))
@@ -143,7 +143,7 @@ class Steps:
             call.arguments = inputs.arguments
             if (saved := await self._begin_step(call, scope)) is not None:
                 return self._replayed(call, codec, saved)
-            attempts = StepAttempts(self._run, self._journal, call, inputs, options, self._park)
+            attempts = StepAttempts(self._run, self._journal, self._branches, call, inputs, options, self._park)
             try:
                 while True:
                     transaction, resources = await self._begin_attempt(call, scope, attempts)
