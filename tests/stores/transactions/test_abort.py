@@ -35,6 +35,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def no_grace(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(abort, "_GRACE", 0)
+    monkeypatch.setattr(cancel, "_TIMEOUT", int(PATIENCE))
 
 
 @pytest.fixture
@@ -49,8 +50,7 @@ async def ignore_cancellation() -> None:
 
 
 @on_drivers("psycopg, autocommit")
-def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, old_libpq, monkeypatch) -> None:
-    monkeypatch.setattr(cancel, "_TIMEOUT", int(PATIENCE))
+def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, old_libpq) -> None:
     check_a_running_query_ends(Work(shop, driver, shop.app))
 
 
@@ -139,6 +139,34 @@ def test_the_connection_of_a_resource_loses_its_locks_and_serves_the_next_job(po
         pay.enqueue_many([(1,), (2,)])
         app.drain()
     assert (seen, rows(shop)) == ([True], [2])
+
+
+def test_the_connection_of_a_resource_is_dropped_if_stuck_work_blocks_the_rollback(postgres_shop: Shop, monkeypatch) -> None:
+    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    shop, app, seen = postgres_shop, postgres_shop.app, []
+
+    @app.resource
+    def kept():
+        with closing(psycopg.connect(shop.url, autocommit=True)) as connection:
+            yield connection
+
+    @app.transaction
+    def db():
+        with kept.get().transaction():
+            yield kept.get()
+
+    @app.task(max_attempts=1)
+    def export() -> None:
+        db.get().execute(LOCK)
+        with closing(db.get().cursor().stream("select generate_series(1, 2)")) as stream:
+            next(stream)
+            interrupt()
+            eventually(lambda: shop._look(IS_FREE))
+            seen.append("free")
+
+    export.enqueue()
+    app.run_one()
+    assert seen == ["free"]
 
 
 @pytest.mark.parametrize("library", ["asyncpg", "SQLAlchemy"])

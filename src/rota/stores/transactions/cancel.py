@@ -9,7 +9,8 @@ import selectors
 import socket
 import sys
 import threading
-from contextlib import ExitStack, closing, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -58,6 +59,19 @@ def shut_down(duplicate: socket.socket) -> None:
         duplicate.shutdown(socket.SHUT_RDWR)
 
 
+@contextmanager
+def dropped_if_late(connection: Any) -> Iterator[None]:
+    """Shut the connection's socket down unless the block ends in time."""
+    with socket_of(connection) as duplicate:
+        timer = threading.Timer(_TIMEOUT, shut_down, [duplicate])
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            timer.join()
+
+
 def _can_poll(psycopg: Any) -> bool:
     return hasattr(psycopg, "capabilities") and psycopg.capabilities.has_cancel_safe()
 
@@ -94,12 +108,6 @@ def _login_of(connection: Any) -> dict[str, Any]:
 
 def _probe(driver: Any, parameters: dict[str, Any]) -> None:
     """Raise unless the server runs a query in time. A login is no proof, because a pooler completes that by itself."""
-    with closing(driver.connect(**parameters | {"connect_timeout": _TIMEOUT})) as probe, socket_of(probe) as duplicate:
-        timer = threading.Timer(_TIMEOUT, shut_down, [duplicate])
-        timer.start()
-        try:
-            probe.autocommit = True
-            probe.cursor().execute("select 1")
-        finally:
-            timer.cancel()
-            timer.join()
+    with closing(driver.connect(**parameters | {"connect_timeout": _TIMEOUT})) as probe, dropped_if_late(probe):
+        probe.autocommit = True
+        probe.cursor().execute("select 1")

@@ -14,7 +14,7 @@ from contextlib import ExitStack, suppress
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
-from rota.stores.transactions.cancel import ACTIVE, cancel_query, shut_down, socket_of
+from rota.stores.transactions.cancel import ACTIVE, cancel_query, dropped_if_late, shut_down, socket_of
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
@@ -62,13 +62,13 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
 
     The connection is left in a failed transaction, which has no locks and refuses the work's later statements.
     """
-    if uses_libpq(connection):
-        _cancel(connection)
-        execute = connection.cursor().execute
-    else:
-        execute = connection.execute
     try:
-        _call(execute, _ROLL_BACK_AND_FAIL, loop)
+        if uses_libpq(connection):
+            _cancel(connection)
+            with dropped_if_late(connection):  # work that is inside `copy()` or `stream()` holds the driver's lock
+                _call(connection.cursor().execute, _ROLL_BACK_AND_FAIL, loop)
+        else:
+            _call(connection.execute, _ROLL_BACK_AND_FAIL, loop)
     except Exception as error:
         state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
         if state not in _ROLLED_BACK:
