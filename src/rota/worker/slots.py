@@ -268,9 +268,13 @@ class Slots:
 
     @property
     def load(self) -> int:
-        """The number of jobs that have a slot or are waiting for one. Deferred jobs count by the slots that they will need."""
+        """The number of jobs that have a slot or are waiting for one, including abandoned ones that keep theirs.
+
+        Deferred jobs count by the slots that they will need.
+        """
         load = len(self.in_flight) + self._withheld
-        if self._stuck or self._deferred:
+        if self._stuck or self._deferred or self._blocking:
+            load += len(self._blocking)
             load += self._reserved_slots() - len(self._deferred) - len(self.in_flight & self._stuck)
         return load
 
@@ -340,7 +344,9 @@ class Slots:
                     return kept
                 self.outliving.discard(attempt)
                 kept = attempt in self._blocking
-                self._blocking.discard(attempt)
+                if kept:
+                    self._blocking.remove(attempt)
+                    self.wakeup.notify()  # no outcome tells the dispatcher of this free slot
                 return kept
         if (attempt.permits or attempt.reservation) and isinstance(outcome, (Again, Failed, Snoozed)) and outcome.closing:
             # Release the waiting jobs before the slot passes to one of them.

@@ -136,3 +136,15 @@ def test_the_dispatcher_thread_takes_one_job_at_a_time(parts):
     for job in jobs:
         worker.fetcher.begin([job], worker.id, {})
     assert [each.job for each in (worker.fetcher.own_attempt, *worker.started)] == jobs
+
+
+def test_nothing_is_claimed_for_a_slot_that_a_hung_job_keeps(parts):
+    worker = parts()
+    for _ in range(2):  # the first one's slot is reassigned
+        [hung] = worker.hold()
+        worker.slots.abandon(hung, Released("hung"))
+    assert worker.fetcher.claim_size() == 0
+    worker.slots.wakeup.wait(0)
+    worker.slots.end(hung, SUCCEEDED)
+    worker.slots.next()
+    assert (worker.slots.wakeup.wait(0), worker.fetcher.claim_size()) == (True, 1)
