@@ -69,7 +69,7 @@ class StepInputs:
             return True
         return any(map(_is_consumable, self._reachable()))
 
-    def _reachable(self) -> Iterator[object]:
+    def _reachable(self) -> Iterator[Any]:
         """Yield the function, its objects and its defaults, and their members and attributes."""
         defaults = getattr(self._function, "__defaults__", None) or ()
         for each in (self._function, *self.objects(), *defaults):
