@@ -58,6 +58,8 @@ class StoreUnavailable(StoreError):
     """Whether the condition is permanent, so that retrying cannot help."""
     login_rejected = False
     """Whether the store rejected the user or the password."""
+    _out_of_memory = False
+    """Whether Redis refused the call at its memory limit, where it still accepts the other writes of running jobs."""
 
 
 class StoreSealed(StoreUnavailable):

@@ -17,6 +17,7 @@ from rota._utils.ids import new_id
 from rota.codec.previews import Cut
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
 from rota.model.history import LAST_POSITION
+from rota.rules.history.series import CELERY_NOTICES, CELERY_NOTICES_VERSION
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews, whole_call
@@ -25,9 +26,6 @@ from rota.tasks.redaction.values import CELERY_ENVELOPE
 
 NOTICE_KEPT: Micros = 30 * 86400 * SECOND
 _REFUSAL_KEPT = 366 * 86400.0
-_NOTICES = "celery-notices"
-"""The series that lists the notices, at random positions. Workers poll it, so their jobs are values of their own."""
-_VERSION = "celery-notices-version"
 _SUCCEEDED = "its Celery task has succeeded, and that result is final; send the task again instead"
 
 
@@ -102,13 +100,13 @@ def leave_notice(
 ) -> None:
     notice = Notice(queue, task, f"notice:{new_id()}", now or store.vitals().now, unregistered)
     save_endings(store, notice, endings)
-    SeriesTable(extended(store)).put(SeriesRow(_NOTICES, secrets.randbelow(LAST_POSITION), json.encode(notice).decode()))
+    SeriesTable(extended(store)).put(SeriesRow(CELERY_NOTICES, secrets.randbelow(LAST_POSITION), json.encode(notice).decode()))
 
 
 def notices(store: Store) -> tuple[Micros, dict[int, Notice]]:
     """Return the store's time, and the notices by position."""
-    now, rows = SeriesTable(extended(store)).read([SeriesRange(_NOTICES)])
-    return now, dict(decoded(rows, _NOTICES, Notice))
+    now, rows = SeriesTable(extended(store)).read([SeriesRange(CELERY_NOTICES)])
+    return now, dict(decoded(rows, CELERY_NOTICES, Notice))
 
 
 def endings_of(store: Store, notice: Notice) -> list[Ending]:
@@ -124,8 +122,10 @@ def save_endings(store: Store, notice: Notice, endings: Sequence[Ending]) -> Non
 
 
 def delete_notices(store: Store, positions: Iterable[int]) -> None:
-    table, ranges = SeriesTable(extended(store)), [SeriesRange(_NOTICES, position, position) for position in positions]
-    version, expected = SeriesRow(_VERSION, 0, "1"), ("1", None)  # only a swap deletes rows, and none conflicts with another
+    table = SeriesTable(extended(store))
+    ranges = [SeriesRange(CELERY_NOTICES, position, position) for position in positions]
+    # Only a swap deletes rows, and none conflicts with another.
+    version, expected = SeriesRow(CELERY_NOTICES_VERSION, 0, "1"), ("1", None)
     while ranges and not any(table.swap(each, version, ranges, []) for each in expected):
         pass
 

@@ -16,6 +16,7 @@ from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.ids import new_id
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import Lost, State
+from rota.rules.history.series import HOOK_NOTICES, HOOK_NOTICES_VERSION
 from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
 from rota.tasks.hooks.registry import Hook, Hooks, When
@@ -25,10 +26,6 @@ log = logging.getLogger("rota")
 POLL_INTERVAL = 5.0
 """Seconds between a worker's checks for notices."""
 _RETENTION: Micros = 3600 * SECOND
-_NOTICES = "hook-notices"
-"""The series of notices. Positions increase, and are roughly the times of writing."""
-_VERSION = "hook-notices-version"
-"""One row that every change swaps: the last position in use, and a nonce."""
 
 
 class Notice(Struct, frozen=True):
@@ -107,11 +104,11 @@ class HookRelay:
     def _write(self, table: SeriesTable, notices: list[Notice]) -> None:
         """Append the notices and delete expired ones. Try again if another worker has changed the series meanwhile."""
         while True:
-            now, rows = table.read([SeriesRange(_VERSION)], self._now())
+            now, rows = table.read([SeriesRange(HOOK_NOTICES_VERSION)], self._now())
             expected, last = _version_in(rows)
             first = max(now, last + 1)
-            put = [SeriesRow(_NOTICES, first + at, json.encode(notice).decode()) for at, notice in enumerate(notices)]
-            expired = SeriesRange(_NOTICES, 0, max(0, now - _RETENTION))
+            put = [SeriesRow(HOOK_NOTICES, first + at, json.encode(notice).decode()) for at, notice in enumerate(notices)]
+            expired = SeriesRange(HOOK_NOTICES, 0, max(0, now - _RETENTION))
             try:
                 if table.swap(expected, _version(put[-1].position), [expired], put):
                     return
@@ -121,14 +118,14 @@ class HookRelay:
 
     def _take(self, table: SeriesTable) -> list[Notice]:
         while True:
-            now, rows = table.read([SeriesRange(_VERSION), SeriesRange(_NOTICES, self._seen + 1)], self._now())
+            now, rows = table.read([SeriesRange(HOOK_NOTICES_VERSION), SeriesRange(HOOK_NOTICES, self._seen + 1)], self._now())
             expected, last = _version_in(rows)
             ours = {
                 position: notice
-                for position, notice in decoded(rows, _NOTICES, Notice)
+                for position, notice in decoded(rows, HOOK_NOTICES, Notice)
                 if position > now - _RETENTION and notice.task in self._tasks and notice.remaining(self._hooks)
             }
-            delete = [SeriesRange(_NOTICES, position, position) for position in ours]
+            delete = [SeriesRange(HOOK_NOTICES, position, position) for position in ours]
             if not ours or table.swap(expected, _version(last), delete, []):
                 self._seen = last
                 return [ours[position] for position in sorted(ours)]
@@ -144,12 +141,12 @@ def _name(hook: Hook) -> str:
 
 
 def _version(last: int) -> SeriesRow:
-    return SeriesRow(_VERSION, 0, json.encode((last, new_id())).decode())
+    return SeriesRow(HOOK_NOTICES_VERSION, 0, json.encode((last, new_id())).decode())
 
 
 def _version_in(rows: Sequence[SeriesRow]) -> tuple[str | None, int]:
     """Return the data of the version row, and the last position in use."""
-    data = next((row.data for row in rows if row.series == _VERSION), None)
-    for _position, (last, _nonce) in decoded(rows, _VERSION, tuple[int, str]):
+    data = next((row.data for row in rows if row.series == HOOK_NOTICES_VERSION), None)
+    for _position, (last, _nonce) in decoded(rows, HOOK_NOTICES_VERSION, tuple[int, str]):
         return data, last
     return data, 0

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -11,8 +12,9 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros, machine_now
-from rota.errors import JobFailed, NotSupported
+from rota._utils.clock import SECOND, Micros, machine_now, monotonic
+from rota._utils.loops import running_loop
+from rota.errors import JobFailed, NotSupported, StoreUnavailable
 from rota.execution.dependencies import each_link, suspended_if_unavailable
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
@@ -32,6 +34,7 @@ from rota.tasks.steps.methods import Timeout
 
 _FIELD = "field "
 """Begins the keys of a saved gather that name the fields in its arguments."""
+_RUNNING_POLL = 0.01
 
 
 class GatherFailed(JobFailed, Abandon):
@@ -90,7 +93,15 @@ class Gathers:
         elif name in self._journal.saved:
             self._waits.renewed(call, deadline, deadline)
         if name not in self._journal.saved:
-            gather.enqueued = self._enqueue(call, children, gather.calls)
+            try:
+                gather.enqueued = self._enqueue(call, children, gather.calls)
+            except StoreUnavailable as error:
+                if (suspend := self._journal.refused.pop(name, None)) is None:
+                    raise
+                if listens and deadline > run.now():  # leave time for the jobs
+                    suspend.wait = min(suspend.wait, max(SECOND, (deadline - run.now()) // 2))
+                self._let_steps_finish(call)
+                raise suspend from error
         is_new = gather.enqueued is not None
         with suspended_if_unavailable():
             counts = run.reader().waiting([run.job.id], name).get(run.job.id)
@@ -133,7 +144,17 @@ class Gathers:
             saved = {"jobs": len(jobs)} | dict.fromkeys(names, 0) | call_keys(values)  # older workers read only numbers
             self._replay.add(call, call.step, msgspec.json.encode(saved).decode(), jobs)
             self._journal.flush()
+            if suspend := self._journal.refused.get(call.step):
+                raise suspend.__cause__ or suspend  # the enqueue hooks see the store's error
         return len(jobs)
+
+    def _let_steps_finish(self, call: Call) -> None:
+        """Wait for the running steps of other branches, which an exception in this branch might cancel."""
+        if running_loop() is not None:  # they cannot go on while this blocks their event loop
+            return
+        since = monotonic()
+        while self._replay.is_running_beside(call) and self._run.is_patient(since) and not self._run.attempt.interrupted:
+            time.sleep(_RUNNING_POLL)
 
     def _links(self, name: str) -> Iterator[Link]:
         return each_link(self._run.reader(), self._run.job.id, name)

@@ -12,11 +12,13 @@ from typing import NamedTuple
 
 import msgspec
 
+from rota._utils.clock import SECOND
 from rota.codec.steps.errors import TYPES
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreUnavailable
 from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.run import Run
 from rota.model import Link, NewJob
+from rota.model.control import Suspend
 from rota.model.step_advice import mismatch
 from rota.model.workflows import Appended
 from rota.rules.steps.names import GATHER, SEEN, SIGNAL, SKIPPED, split_name, stored_name, timeouts_before
@@ -29,6 +31,8 @@ log = logging.getLogger("rota")
 
 _PROGRESS = ("", SIGNAL, GATHER, *TYPES)
 """The tags of the links that count as a job's progress."""
+_MAX_DOUBLINGS = 8
+"""How often the wait for a full store doubles, from one second."""
 
 
 class Entry(NamedTuple):
@@ -51,6 +55,8 @@ class Journal:
         """The steps of this run that are saved only with the task's block or transaction."""
         self.joined: set[str] = set()
         """Those of them that were written in a transaction."""
+        self.refused: dict[str, Suspend] = {}
+        """The gathers whose jobs a full store has refused, each with the suspension that it must raise."""
         self.has_progressed = False
         """Whether this run has saved a new step or wait."""
         self._unreached: str | None = None
@@ -211,9 +217,30 @@ class Journal:
         def append(store: JournalStore, known: list[Link]) -> Appended:
             return store.append_step(*run.claim, known, *entry, run.client.app.now())
 
-        run.persist(lambda: run.read_set.write(run.read_set.step(entry.name), append))
-        if split_name(entry.name)[1] in _PROGRESS:
+        def write() -> bool:
+            try:
+                return run.read_set.write(run.read_set.step(entry.name), append)
+            except StoreUnavailable as error:
+                # A job that runs at most once cannot be suspended for an outage, so it waits.
+                if not (error._out_of_memory and entry.children) or run.attempt.task.at_most_once:
+                    raise
+                self._drop_gather(entry.name, error)
+                return True
+
+        run.persist(write)
+        if split_name(entry.name)[1] in _PROGRESS and entry.name in self.saved:
             self._count_progress()
+
+    def _drop_gather(self, name: str, error: StoreUnavailable) -> None:
+        """Leave a gather to the next run. Waiting would hold up the later entries, and the jobs that can free memory."""
+        run = self._run
+        wait = SECOND * 2 ** min(run.job.claim, _MAX_DOUBLINGS)  # the record of each run takes memory too
+        suspend = Suspend(wait, f"the store is unavailable: {error}")
+        suspend.__cause__ = error
+        with run.lock:
+            del self.saved[name]
+            self.refused[name] = suspend
+            run.suspension = run.suspension or suspend  # even if the task abandons the gather
 
     def _count_progress(self) -> None:
         """The job has a new step, so its attempts count from this one."""

@@ -55,6 +55,11 @@ class Replay:
         """How long the run waits for the task to do what it did in earlier runs."""
         return _BASE_TIMEOUT + min(2 * (self._journal.replay_state.seconds or 0.0) + 1, _MAX_EXTRA_TIMEOUT)
 
+    def is_running_beside(self, call: Call) -> bool:
+        """Return whether the function of a step is running in the same scope as this call."""
+        with self._run.lock:
+            return self._order(call.scope).running > 0
+
     def arrive(self, call: Call, stored: str | None) -> None:
         """Find a call's position in the order. `stored` is the name of its value or wait, if that is saved."""
         replay_state = self._journal.replay_state

@@ -16,6 +16,12 @@ APP_RETENTIONS = "app-retentions"
 AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
 AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))
 """The audit log; see `rota.admin.audit`."""
+HOOK_NOTICES = "hook-notices"
+"""The rescued jobs that other workers have hooks for. Positions increase, and are roughly the times of writing."""
+HOOK_NOTICES_VERSION = "hook-notices-version"
+"""One row that every change of those notices swaps: the last position in use, and a nonce."""
+CELERY_NOTICES, CELERY_NOTICES_VERSION = "celery-notices", "celery-notices-version"
+"""The notices of Celery jobs, at random positions. Workers poll them, so their jobs are values of their own."""
 
 
 def position_of(name: str) -> int:

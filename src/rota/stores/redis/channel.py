@@ -15,10 +15,13 @@ from rota.model import Claimed, ClaimRequest, Completion, FinishResult, Permits,
 from rota.stores.redis import records
 from rota.stores.redis.client import Client
 from rota.stores.redis.connection import MESSAGES
+from rota.stores.redis.errors import error_code
 from rota.stores.redis.script_loader import command, load_command, script
 
 _OFFER_REFRESH = 4.0
 """Seconds after which an idle worker renews its offer at its next wake-up. The offer of a hung worker expires."""
+_SUBSCRIBE_DELAY = 1.0
+"""Seconds between tries of a subscription that a full server has refused."""
 
 _DECLINED_REASON = "its worker had stopped claiming"
 _NOTHING = FinishResult(frozenset(), [])
@@ -73,6 +76,8 @@ class RedisChannel:
 
     A worker that goes idle with a claim ready offers to run the next job. The insert script claims that job for the worker and
     delivers it in the notification. The request that records the job's outcome makes the next offer.
+
+    Some versions of Redis refuse subscriptions at their memory limit. The worker then polls and makes no offer.
     """
 
     ahead = 2
@@ -82,6 +87,9 @@ class RedisChannel:
     def __init__(self, client: Client) -> None:
         self._client = client
         self._pending: deque[PendingRequest] = deque()
+        self._gets_broadcasts = False
+        self._subscribe_at = 0.0
+        """The earliest time to subscribe again after a refusal."""
         self._subscribed_worker: str | None = None
         """The worker whose private channel is subscribed to."""
         self._offered: Offer | None = None
@@ -96,7 +104,7 @@ class RedisChannel:
             self._subscriber = client.connections.connect()
             with client.connections.errors:
                 self._requests.request(load_command(script("finish_and_claim")))
-                self._subscriber.request(command(client.subscribe, client.key("ring")))
+                self._gets_broadcasts = self._subscribe("ring")
         except BaseException:
             self.close()
             raise
@@ -141,6 +149,8 @@ class RedisChannel:
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         with self._client.connections.errors:
+            if not self._gets_broadcasts:
+                timeout = min(timeout, self._retry_broadcasts())
             notified = self._poll_notifications()
             if when_rung is None and not self._pending:
                 self._decline()
@@ -177,16 +187,36 @@ class RedisChannel:
         if self._stands(offer):
             return
         if self._subscribed_worker != offer.worker:
-            self._subscribe(offer.worker)
+            if not self._gets_broadcasts or monotonic() < self._subscribe_at:
+                return
+            if not self._subscribe(f"ring:{offer.worker}"):
+                return
+            self._subscribed_worker = offer.worker
         self._client.run("offer", offer.worker, *offer.arguments)
         self._offered, self._offered_at = offer, monotonic()
 
-    def _subscribe(self, worker: str) -> None:
-        """Subscribe to the worker's own channel and wait for the reply, so that no job goes only to a replaced connection."""
-        self._subscriber.send(command(self._client.subscribe, self._client.key(f"ring:{worker}")))
-        while self._read_notification() in MESSAGES:
-            pass
-        self._subscribed_worker = worker
+    def _retry_broadcasts(self) -> float:
+        """Subscribe to the broadcasts if another try is due, and return the seconds until the next one."""
+        if monotonic() >= self._subscribe_at:
+            self._gets_broadcasts = self._subscribe("ring")
+            self._notified = True  # a broadcast may have been missed
+        return max(0.0, self._subscribe_at - monotonic())
+
+    def _subscribe(self, channel: str) -> bool:
+        """Subscribe to a channel, or return false if the server is too full for that.
+
+        This waits for the reply, so that no job goes only to a replaced connection.
+        """
+        self._subscriber.send(command(self._client.subscribe, self._client.key(channel)))
+        try:
+            while self._read_notification() in MESSAGES:
+                pass
+        except redis.ResponseError as error:
+            if error_code(error) != "OOM":
+                raise
+            self._subscribe_at = monotonic() + _SUBSCRIBE_DELAY
+            return False
+        return True
 
     def _decline(self) -> None:
         """Withdraw the offer and release the jobs delivered for it: the worker has stopped claiming, as in a shutdown."""

@@ -33,6 +33,7 @@ MEMORY_REMEDY = (
     "raise its maxmemory, or delete old jobs with `rota jobs delete --status succeeded`; if `rota tasks` shows that waiting "
     "jobs fill it, stop their producer, and run them or delete them with `rota jobs delete --task NAME --status STATE`"
 )
+_OUT_OF_MEMORY = "Redis at {location} is out of memory ({detail}): " + MEMORY_REMEDY
 
 _READ_ONLY = re.compile(r"\bREADONLY\b")
 _NAME_MISMATCH = re.compile(r"(IP address|Hostname) mismatch")
@@ -46,7 +47,7 @@ _KNOWN = (
     ),
     _known_error(
         r"\bOOM\b|used memory >",
-        "Redis at {location} is out of memory ({detail}): " + MEMORY_REMEDY,
+        _OUT_OF_MEMORY,
     ),
     _known_error(
         r"(?i)\b(requests?|commands?|bandwidth|connections?|rate) (limit )?exceeded|quota exceeded",
@@ -258,6 +259,7 @@ def translate(error: Exception, location: str, cluster: bool = False) -> StoreEr
                 return StoreError(message)
             unavailable = StoreUnavailable(message)
             unavailable.login_rejected = each.template == _LOGIN_REJECTED
+            unavailable._out_of_memory = each.template == _OUT_OF_MEMORY
             return unavailable
     if isinstance(error, redis.TimeoutError):
         return StoreUnavailable(

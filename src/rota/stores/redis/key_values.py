@@ -8,6 +8,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import Any
 
+from msgspec import msgpack
+
+from rota.errors import StoreUnavailable
 from rota.stores.redis.client import Client
 from rota.stores.redis.script_loader import command
 
@@ -22,16 +25,16 @@ class RedisKeyValues:
         return list(self._send(b"MGET", *map(self._key, keys))) if keys else []
 
     def set(self, key: str, value: bytes, keep: float | None) -> None:
-        self._send(b"SET", self._key(key), value, *(() if keep is None else (b"EX", b"%d" % math.ceil(keep))))
+        self._write("SET", key, value, () if keep is None else ("EX", str(math.ceil(keep))))
 
     def add(self, key: str, value: bytes, keep: float) -> bool:
-        return self._send(b"SET", self._key(key), value, b"NX", b"PX", b"%d" % math.ceil(keep * 1000)) is not None
+        return self._write("SET", key, value, ("NX", "PX", str(math.ceil(keep * 1000)))) is not None
 
     def delete(self, key: str) -> None:
         self._send(b"DEL", self._key(key))
 
     def increment(self, key: str) -> int:
-        return int(self._send(b"INCR", self._key(key)))
+        return int(self._write("INCR", key))
 
     def expire(self, key: str, keep: float) -> None:
         self._send(b"EXPIRE", self._key(key), b"%d" % math.ceil(keep))
@@ -56,6 +59,16 @@ class RedisKeyValues:
                 yield from keys
                 if cursor == b"0":
                     return
+
+    def _write(self, name: str, key: str, value: bytes | None = None, options: Sequence[str] = ()) -> Any:
+        """Run the named command even on a full server, because a job cannot finish until its result is stored."""
+        values = [] if value is None else [value]
+        try:
+            return self._send(name.encode(), self._key(key), *values, *map(str.encode, options))
+        except StoreUnavailable as error:
+            if not error._out_of_memory:
+                raise
+        return msgpack.decode(self._client.run("write_value", name, self._key(key).decode(), options, packed=value or b""))
 
     def _send(self, *arguments: bytes) -> Any:
         return self._client.send(*arguments)

@@ -14,6 +14,9 @@ from rota.rules.history.series import (
     AUDIT,
     AUDIT_JOBS,
     AUDIT_SUBJECTS,
+    CELERY_NOTICES,
+    CELERY_NOTICES_VERSION,
+    HOOK_NOTICES_VERSION,
     RESUMED,
     STACK_REQUESTS,
     STACKS,
@@ -23,8 +26,11 @@ from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer import store as transfer
 from rota.stores.shared import transfer_lock
 
-_URGENT = frozenset({SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS})
-"""The series that an operator's commands and pruning write. They are written even at the server's memory limit."""
+_URGENT = frozenset(
+    {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
+    | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION}
+)
+"""The series of an operator's commands, pruning and jobs' ends. They are written even at the server's memory limit."""
 
 
 class RedisHistory(RedisFeature):

@@ -1,4 +1,4 @@
--- flags: allocates-memory
+-- flags: none
 -- Store those of a running job's links without parents that do not exist: [now, worker, id, claim, links, known], each
 -- [name, n, outcome, result]. Returns an `Appended`.
 

@@ -5,6 +5,9 @@
 
 local worker, id, claim, name, result, children, offset, known, first_child = unpack(input, 2, 10)
 
+-- A full server refuses new jobs, but not the record of work that is done.
+if #children == 0 then bypass_memory_limit() end
+
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end

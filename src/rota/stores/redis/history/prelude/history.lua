@@ -19,6 +19,3 @@ local function write_history(ranges, rows)
     call('ZADD', key, row[2], row[2] .. ':' .. row[3])
   end
 end
-
--- See `oom_bypass`.
-local function bypass_memory_limit() call('DEL', base .. ':nothing') end

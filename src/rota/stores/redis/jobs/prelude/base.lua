@@ -31,6 +31,9 @@ if lock_error then return redis.error_reply(lock_error) end
 -- `allocates-memory` skips it and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
+-- The same, for those calls of such a script that must not be rejected.
+local function bypass_memory_limit() call('DEL', base .. ':nothing') end
+
 -- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same
 -- order. A script keeps the fields after those that it knows. `true` in a text field means that the
 -- text is long and stored out of line, so that state changes need not copy it.

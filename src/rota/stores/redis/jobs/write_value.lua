@@ -1,0 +1,9 @@
+-- flags: skips-transfer-lock
+-- Write a key of `KeyValues` at the server's memory limit: [now, command, key, options]. The command is INCR, or SET with the
+-- value in ARGV[2]. Returns the command's reply, or nil if it sets nothing.
+
+local command, key, options = unpack(input, 2, 4)
+local value = ARGV[2]
+
+if command == 'INCR' then return pack(call(command, key)) end
+return pack(call(command, key, value, unpack(options)) or nil)
