@@ -24,6 +24,7 @@ BAND: Mapping[str, object] = {
     "since": 0,
     "since_id": IDS[0],
     "after": "a",
+    "skip": '["paused"]',
     "many": 8,
     "first_due": 0,
     "job_id": IDS[0],
@@ -51,6 +52,12 @@ UNDER_LIMITS: Mapping[str, Mapping[str, object]] = {
     "next_in_turn": BAND,
     "next_in_turn_among_held": {**BAND, "name": "mail", "key": ""},
     "first_held_jobs": {"partitions": ROOMS, "many": 2, "worker": None, "skip": "[]"},
+    **{
+        query + suffix: {**BAND, "name": "mail", "key": "", "limit": 1_001, "entries": f'[["a",0,"{IDS[0]}",9]]'}
+        for query in ("last_in_band", "key_spans", "first_in_spans", "next_in_spans")
+        for suffix in ("", "_among_held")
+    },
+    "waiting_positions": {"ids": IDS},
     "release_ids": {"ids": IDS},
     "charge": {"entries": f'[["mail","",5,5,"{IDS[0]}",1]]', "worker": "w", "now": None},
 }

@@ -159,6 +159,24 @@ class ResourceUsage(Struct, frozen=True):
     """At most 60 times and sizes of memory, from the worker's first report on."""
 
 
+class KeySpan(Struct, frozen=True):
+    """Where the jobs of a fairness key are: from a due time and id, up to a last due time."""
+
+    first: tuple[Micros, str]
+    last_due: Micros
+
+
+class KeySpans(Struct):
+    """Where a band has jobs that claims do not skip; see `rota.stores.sql.limits.key_spans`."""
+
+    end: tuple[Micros, str]
+    """The due time and id up to which the band has been read."""
+    by_key: dict[str, KeySpan] = {}
+    is_useful: bool = True
+    """If not, `by_key` may be incomplete."""
+    expires_at: float = 0.0
+
+
 class Rotation(Struct):
     """How a worker takes turns, and whose turn it is; see `rota.rules.limits.turns`. `admit` updates it in place."""
 
@@ -172,6 +190,8 @@ class Rotation(Struct):
     keyless_positions: dict[Hashable, tuple[Micros, str]] = {}
     """The due time and id from which a SQL store searches a band for jobs without a key, until `rescan_at`."""
     rescan_at: float = 0.0
+    key_spans: dict[Hashable, dict[tuple[str, ...], KeySpans]] = {}
+    """What a SQL store knows of the bands in which it skips tasks, by band and those tasks."""
 
 
 class ClaimRequest(Struct, frozen=True):

@@ -7,7 +7,7 @@ of `ranges.sql` read only those two sets. That holds for a survey of any age, an
 Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
 
 The jobs of a paused or unknown task are in a claim's way like dead entries. Claims that skip tasks therefore have a survey of
-their own, whose ranges leave those tasks out.
+their own, whose ranges leave those tasks out. So have the releases of held jobs that skip tasks.
 """
 
 from __future__ import annotations
@@ -82,18 +82,22 @@ class _Survey(NamedTuple):
 class Ranges:
     """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool.
 
-    With `skip`, the survey is always needed, and serves only the claims that have this parameter.
+    With `skip`, the survey is always needed, and serves only the claims that have this parameter. `skip_held` is the same
+    for the releases of held jobs.
     """
 
-    def __init__(self, read: Callable[[str, Params], list[Row]], skip: str | None = None) -> None:
+    def __init__(self, read: Callable[[str, Params], list[Row]], skip: str | None = None, skip_held: str | None = None) -> None:
         self._read = read
         self._skip = skip
         self._skipping: Ranges | None = None
         """The ranges for the latest claim, if that skipped tasks."""
+        self._skip_held = skip_held
+        self._skipping_held: dict[str, Ranges] = {}
+        """The ranges for the recent releases that skipped tasks, by those tasks."""
         self._lock = threading.Lock()
         self._survey: _Survey | None = None
         self._check_at = self._full_survey_at = self._needed_until = 0.0
-        if skip is not None:
+        if skip is not None or skip_held is not None:
             self._needed_until = math.inf
         self._held_since = math.inf
         self._calls_until_check = 0
@@ -111,6 +115,10 @@ class Ranges:
         """Check for an old snapshot and renew the survey, if it is time to. The caller must hold no connection of the pool."""
         if (skipping := self._skipping) is not None:
             skipping.update()
+        for skip, ranges in self._skipping_held.copy().items():
+            ranges.update()
+            if not ranges._uses:
+                self._skipping_held.pop(skip, None)
         if not self._lock.acquire(blocking=False):
             return
         try:
@@ -133,6 +141,7 @@ class Ranges:
         """Make the next `update` check whether the server is still the same."""
         self._check_at = self._calls_until_check = 0
         self._skipping = None
+        self._skipping_held = {}
 
     def adapt(self, calls: Sequence[Call]) -> Sequence[Call]:
         """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
@@ -147,10 +156,22 @@ class Ranges:
             self._skipping = skipping = Ranges(self._read, skip)
         return skipping._survey or self._survey
 
+    def _survey_for_release(self, skip: str, partitions: Sequence[_Partition]) -> _Survey | None:
+        ranges = self._skipping_held.get(skip) or Ranges(self._read, skip_held=skip)
+        ranges._count_uses(partitions)
+        self._skipping_held[skip] = ranges
+        return ranges._survey or self._survey
+
+    def _count_uses(self, partitions: Sequence[_Partition]) -> None:
+        for partition in partitions:
+            self._uses[partition] = self._uses.get(partition, 0) + 1
+
     def _adapt(self, query: str, params: Params) -> Call:
         survey = self._survey
         if query in _CLAIMS:
             survey = self._survey_for_claim(cast("str | None", params.get("skip")))
+        elif query in _READING_HELD and (skip := params.get("skip", "[]")) != "[]":
+            survey = self._survey_for_release(cast("str", skip), _partitions(params))
         if survey is None:
             return query, params
         if query in _CLAIMS:
@@ -159,9 +180,9 @@ class Ranges:
             if len(busy) < MERGE_FROM or not query.endswith("_merged"):
                 query = _CLAIMS[query]
         elif query in _READING_HELD:
-            partitions = [(name, key) for name, key, *_ in msgspec.json.decode(cast("str", params["partitions"]))]
-            for partition in partitions:
-                self._uses[partition] = self._uses.get(partition, 0) + 1
+            partitions = _partitions(params)
+            if survey is self._survey:
+                self._count_uses(partitions)
             params = {**params, "held_ranges": _held_json(survey.held, partitions)}
         return query + IN_RANGES, {"skip": None, **params, **survey.params}
 
@@ -184,7 +205,7 @@ class Ranges:
         partitions = self._busiest_partitions()
         new = [partition for partition in partitions if partition not in known]
         params = {**params, "held_ranges": _held_json(known, partitions), "partitions": as_json(new), "many": _MAX_HELD_RANGES}
-        [(*surveyed, found, held)] = self._read(query, {**params, "skip": self._skip})
+        [(*surveyed, found, held)] = self._read(query, {**params, "skip": self._skip, "skip_held": self._skip_held})
         ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
         if len(ranges) > _MAX_RANGES:
             self._survey = None
@@ -214,6 +235,10 @@ def coalesce(ranges: Sequence[Range]) -> list[Range]:
         for start, end in zip(starts, [*starts[1:], len(band)], strict=True):
             joined.append(band[start]._replace(last_due=band[end - 1].last_due))
     return joined
+
+
+def _partitions(params: Params) -> list[_Partition]:
+    return [(name, key) for name, key, *_ in msgspec.json.decode(cast("str", params["partitions"]))]
 
 
 def _parse_held(found: str, partitions: Iterable[_Partition]) -> _Held:

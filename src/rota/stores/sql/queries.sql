@@ -176,7 +176,11 @@ rollback to savepoint rota_mark
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
-       {has_unneeded_task_index}
+       {has_unneeded_task_index},
+       {has_unneeded_held_index}
+
+-- fragment: has_unneeded_held_index
+false
 
 -- fragment: has_unneeded_task_index
 false

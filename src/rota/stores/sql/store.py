@@ -82,6 +82,7 @@ class SqlStore(
         self._dialect: Dialect | None = None
         self._key_values: KeyValues | None = None
         self._pruned_until = {}
+        self._skipped_by = {}
         self._waiters = Waiters(database.watch)
         self.url = database.url
 

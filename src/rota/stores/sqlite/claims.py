@@ -1,4 +1,4 @@
-"""Runs SQLite's queries for the first queued jobs, and applies a request's `skip_paused` and `max_bytes` to them."""
+"""Runs SQLite's queries for the first queued or held jobs, and applies a request's `skip_paused` and `max_bytes`."""
 
 from __future__ import annotations
 
@@ -22,6 +22,8 @@ FIRST_QUEUED = {
     "candidates_skipping": ("first_skipping", "candidates"),
 }
 """For each call, the query that finds the row ids, and the one that selects those jobs and, for a claim, updates them."""
+FIRST_HELD = {"release_held": "release_held_by_task", "first_held_jobs": "first_held_jobs_by_task"}
+"""For each call, its form that uses the index by task."""
 _SELECT, _UPDATE = slice(1), slice(1, None)
 MAX_INLINE = 65_536
 """Arguments of this many characters are faster to read directly than packed into JSON."""
@@ -39,7 +41,7 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     if find == "merge_queues" and len(params["queues"]) == 1:
         find = "first_of_queue"
         [params["queue"]] = params["queues"]
-    elif find == "first_skipping" and _ensure_task_index(cursor):
+    elif find == "first_skipping" and _ensure_index(cursor, "task_index_status", "create_task_index"):
         find = "first_by_task"
     [[params["rowids"]]] = cursor.run(find, params)
     status: list[Row] = []
@@ -56,6 +58,13 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     return found + status
 
 
+def first_held(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[Row]:
+    """Run one of `FIRST_HELD`."""
+    if params["skip"] != "[]" and _ensure_index(cursor, "held_index_status", "create_held_index"):
+        query = FIRST_HELD[query]
+    return cursor.run(query, params)
+
+
 def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return a claim's parameters without the queues that are paused now, if it skips them."""
     if not params["skip_paused"] or not (pauses := cursor.run("paused", {"now": params["now"]})):
@@ -64,11 +73,11 @@ def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, An
     return {**params, "queues": [queue for queue in params["queues"] if not is_queue_paused(queue, paused)]}
 
 
-def _ensure_task_index(cursor: Cursor) -> bool:
-    """Index the queued jobs by task if they are many, and return whether that index exists."""
-    [[exists, is_needed]] = cursor.run("task_index_status", {})
+def _ensure_index(cursor: Cursor, status: str, create: str) -> bool:
+    """Index the queued or held jobs by task if they are many, and return whether that index exists."""
+    [[exists, is_needed]] = cursor.run(status, {})
     if is_needed and not exists:
-        cursor.run("create_task_index", {})
+        cursor.run(create, {})
     return bool(exists or is_needed)
 
 

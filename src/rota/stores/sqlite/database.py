@@ -21,7 +21,7 @@ from rota.stores.sql.insert import add_detached, insert_one_call, resolve_skippe
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch, Watch
-from rota.stores.sqlite.claims import FIRST_QUEUED, first_queued, without_paused
+from rota.stores.sqlite.claims import FIRST_HELD, FIRST_QUEUED, first_held, first_queued, without_paused
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
 from rota.stores.sqlite.handover import run_handover
@@ -243,6 +243,8 @@ def run_call(cursor: Cursor, query: str, params: Params) -> list[Row]:
     """Run a named query, including those that take several on SQLite."""
     if query == "hand_over":
         return run_handover(cursor.run, without_paused(cursor, params))
+    if query in FIRST_HELD:
+        return first_held(cursor, query, params)
     if query in FIRST_QUEUED:
         return first_queued(cursor, query, params)
     return cursor.run(query, params)

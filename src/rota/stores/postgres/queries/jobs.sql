@@ -574,7 +574,10 @@ true
 
 -- fragment: is_known_task
 (:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
-and task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
+and {is_not_skipped}
+
+-- fragment: is_not_skipped
+task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
 
 -- fragment: first_held
 select id

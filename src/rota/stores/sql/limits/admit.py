@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from rota._utils.clock import Micros
-from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved, Rotation
 from rota.rules.limits.admission import (
     HORIZON,
     LEAD,
@@ -24,13 +24,15 @@ from rota.rules.limits.admission import (
 )
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency, Rate
+from rota.rules.limits.turns import Entry
+from rota.rules.queues.pauses import paused_tasks
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call
 from rota.stores.shared.chunks import MAX_RECHECKS, MAX_STEPS, REQUEUE_FACTOR
 from rota.stores.shared.rotation import advance, in_start_order
 from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
-from rota.stores.sql.limits.turns import release_calls
+from rota.stores.sql.limits.turns import Band, held_in_turn, note_move
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, lock_partitions, partitions_json
 from rota.stores.sql.rows import as_json, has_queued_call
 
@@ -159,8 +161,10 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
                 wanted,
             )
         )
-    if (rotation := context.request.rotation) is not None and rotation.by_key:
-        calls = release_calls(rotation, by_count, send)
+    request = context.request
+    rotation = request.rotation if request.rotation is not None and request.rotation.by_key else None
+    if rotation is not None:
+        calls = _release_in_turn_calls(context, rotation, by_count, send)
     else:
         calls = [_release_call(released, count) for count, released in by_count.items()]
     if unknown:
@@ -168,19 +172,50 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     released = len(calls)
     calls.append(("update_partitions", {"partitions": as_json(updates)}))
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
-    request = context.request
     jobs = [job for result in send(calls)[:released] for job in result]
-    if by_count and any(task in request.skip_tasks.get(queue, ()) for queue, task in jobs):
-        # No claim may take those, as when their task is paused, so the capacity would stay unused.
-        skip = sorted(set().union(*request.skip_tasks.values()))
-        more = send([_release_call(released, count, skip=skip) for count, released in by_count.items()])
-        jobs += [job for result in more for job in result]
+    if by_count and rotation is None and request.skip_tasks:
+        for skip in _further_skips(context, {task for _, task in jobs}, send):
+            more = send([_release_call(released, count, skip=skip) for count, released in by_count.items()])
+            jobs += [job for result in more for job in result]
     queues = [queue for queue, _ in jobs]
     other_queues = not set(request.queues).issuperset(queues)
     own = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
     if other_queues or len(queues) > own:
         commit([("notify", {})])
     return other_queues
+
+
+def _release_in_turn_calls(
+    context: AdmissionContext, rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], send: Send
+) -> list[Call]:
+    """Return the query that requeues held jobs in turn. All are chosen first, so that no key has the same turn twice."""
+    ids = held_in_turn(rotation, by_count, (), send)
+    if ids and context.request.skip_tasks:
+        [rows] = send([("waiting_positions", {"ids": ids})])
+        for skip in _further_skips(context, {task for task, *_ in rows}, send):
+            ids += held_in_turn(rotation, by_count, skip, send)
+        if rotation.key_spans:
+            [rows] = send([("waiting_positions", {"ids": ids})])
+            for task, queue, priority, key, due, id in rows:
+                note_move(rotation, task, Band(queue, priority), Entry(key or "", due, id))
+    return [("release_ids", {"ids": ids})] if ids else []
+
+
+def _further_skips(context: AdmissionContext, released: set[str], send: Send) -> list[list[str]]:
+    """Return the tasks to pass over in each further release, after one that chose jobs of the tasks `released`.
+
+    Perhaps no claim takes a job that this worker skips, so the capacity would stay unused. The jobs behind it are released for
+    this worker. Behind a paused job, they are also released for the workers that skip only the paused tasks.
+    """
+    skipped = set[str]().union(*context.request.skip_tasks.values())
+    if skipped.isdisjoint(released):
+        return []
+    if len(skipped) > 1:
+        [pauses] = send([("paused", {"now": context.now})])
+        paused = skipped.intersection(paused_tasks(row[0] for row in pauses))
+        if paused != skipped and not paused.isdisjoint(released):
+            return [sorted(paused), sorted(skipped)]
+    return [sorted(skipped)]
 
 
 def _release_call(partitions: Sequence[Partition], many: int, worker: str | None = None, skip: Sequence[str] = ()) -> Call:

@@ -12,15 +12,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Claimed, Permits, Reserved
+from rota.model import Claimed, Permits, Reserved, Rotation
 from rota.rules.limits.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, size_of
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency, Rate, Size
+from rota.rules.limits.turns import Entry
 from rota.stores.base.dialect import Call, Row
 from rota.stores.base.limits import has_costs
 from rota.stores.shared.chunks import CANDIDATE_BATCH, first_batch
 from rota.stores.sql.database import Send
-from rota.stores.sql.limits.turns import choose_candidates, oldest_calls, record_turn_calls
+from rota.stores.sql.limits.turns import Band, choose_candidates, note_move, oldest_calls, record_turn_calls
 from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, lock_partitions
 from rota.stores.sql.rows import as_json, insert_permits_call
 
@@ -95,6 +96,8 @@ def claim(
         calls += record_turn_calls(
             [(job, by) for job, by in released if job.id in admitted or held.get(job.id, by) != by], send
         )
+    if request.rotation is not None and request.rotation.key_spans:
+        _note_holds(request.rotation, jobs, held)
     if times:
         calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
     calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
@@ -113,6 +116,12 @@ def claim(
         next_in=time_until_available(available_at, due),
         starts=locked.reserved(times, sizes) if times else None,
     )
+
+
+def _note_holds(rotation: Rotation, jobs: Iterable[Claimed], held: Mapping[str, Partition]) -> None:
+    for job in jobs:
+        if job.id in held:
+            note_move(rotation, job.task, Band(job.queue, job.priority, held[job.id]), Entry(job.fair or "", job.due, job.id))
 
 
 def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list[Candidate]:

@@ -18,21 +18,20 @@ from rota._utils.clock import monotonic
 from rota.model import Claimed, ClaimRequest, Rotation
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.turns import Entry, by_key, by_weight
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sql.database import Send
+from rota.stores.sql.limits import key_spans
 from rota.stores.sql.limits.usage import AdmissionContext, partitions_json
 from rota.stores.sql.queries import AMONG_HELD
 from rota.stores.sql.rows import as_json, candidates_call, claim_bounds, claimed
 
-_RESCAN_INTERVAL = 1.0
-"""The least seconds between searches of a whole band for jobs without a key. They find those that were committed late."""
-_RESCAN_SHARE = 0.05
-"""The most time that those searches may take."""
 _MAX_PARTITION_TURNS = 50
 """The number of bands for which a partition remembers whose turn it is."""
 
 
-class _Band(NamedTuple):
+class Band(NamedTuple):
+    """The jobs among which keys take turns."""
+
     queue: str
     priority: int
     partition: Partition | None = None
@@ -41,6 +40,11 @@ class _Band(NamedTuple):
     @property
     def label(self) -> str:
         return f"{self.priority} {self.queue}"
+
+    @property
+    def suffix(self) -> str:
+        """Ends the names of its queries."""
+        return "" if self.partition is None else AMONG_HELD
 
 
 class Candidates(NamedTuple):
@@ -70,7 +74,7 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
     if rotation is not None and rotation.weights:
         jobs = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
     if rotation is not None and rotation.by_key:
-        longer = {_Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
+        longer = {Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
         ids = _ids_in_turn(request, rotation, jobs, oldest, longer, send)
         by_id = {job.id: job for job in oldest}
         if others := [id for id in ids if id not in by_id]:
@@ -85,14 +89,14 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
     return Candidates(jobs, last_held_by, not full and len(jobs) == len(oldest))
 
 
-def release_calls(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], send: Send) -> list[Call]:
-    """Return the query that requeues this many held jobs per queue of these locked partitions, with keys taking turns."""
+def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], skip: Sequence[str], send: Send) -> list[str]:
+    """Lock this many held jobs per queue of these locked partitions, with keys taking turns, and return their ids."""
     calls = [
-        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None, "skip": "[]"})
+        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None, "skip": as_json(skip)})
         for n, each in by_count.items()
     ]
     ids: list[str] = []
-    oldest: dict[_Band, list[Entry]] = {}
+    oldest: dict[Band, list[Entry]] = {}
     for many, rows in zip(by_count, send(calls) if calls else (), strict=True):
         ordered = sorted(rows, key=lambda row: (*row[:3], -row[3], row[5], row[6]))
         for (name, key, queue), group in groupby(ordered, lambda row: tuple(row[:3])):
@@ -100,28 +104,36 @@ def release_calls(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]
             for row in found:
                 # With fewer jobs there is no choice. With more, some are joined by open transactions and cannot start yet.
                 if len(found) == many and row[3] == found[-1][3]:
-                    oldest.setdefault(_Band(queue, row[3], Partition(name, key)), []).append(Entry(*row[4:]))
+                    oldest.setdefault(Band(queue, row[3], Partition(name, key)), []).append(Entry(*row[4:]))
                 else:
                     ids.append(row[6])
     turns = _partition_turns({band.partition for band in oldest if band.partition}, send)
     last = {band: turns[band.partition].get(band.label) for band in oldest if band.partition}
     wanted = {band: len(entries) for band, entries in oldest.items()}
-    for band, chosen in _read_in_turn(rotation, oldest, wanted, last, {}, send).items():
+    skip_tasks = {band.queue: skip for band in oldest}
+    for band, chosen in _read_in_turn(rotation, oldest, wanted, last, skip_tasks, send).items():
         ids += list(dict.fromkeys([*chosen, *(entry.id for entry in oldest[band])]))[: wanted[band]]
-    return [("release_ids", {"ids": ids})] if ids else []
+    return ids
 
 
 def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send) -> list[Call]:
     """Return the queries that record that these jobs have had their turns in the locked partitions that released them."""
     turns = _partition_turns({partition for _, partition in released}, send)
     for job, partition in released:
-        label = _Band(job.queue, job.priority).label
+        label = Band(job.queue, job.priority).label
         turns[partition].pop(label, None)
         turns[partition][label] = job.fair or ""
     latest = {partition: dict(list(keys.items())[-_MAX_PARTITION_TURNS:]) for partition, keys in turns.items()}
     return [
         ("set_partition_turns", {"name": each.limit, "key": each.key, "turns": as_json(keys)}) for each, keys in latest.items()
     ]
+
+
+def note_move(rotation: Rotation, task: str, band: Band, entry: Entry) -> None:
+    """Record that a job is held or released into this band, so that its turn does not wait for the next search of the band."""
+    for skip, spans in rotation.key_spans.get(band, {}).items():
+        if entry.key and task not in skip:
+            key_spans.widen(spans, entry.key, (entry.due, entry.id), entry.due)
 
 
 def _last_held_by(rows: Iterable[Row]) -> dict[str, Partition]:
@@ -133,15 +145,15 @@ def _ids_in_turn(
     rotation: Rotation,
     jobs: Sequence[Claimed],
     oldest: Sequence[Claimed],
-    longer: set[_Band],
+    longer: set[Band],
     send: Send,
 ) -> list[str]:
     """Replace each of `jobs` by the next job of its band. The bands in `longer` may have more jobs than `oldest`."""
-    bands = [_Band(job.queue, job.priority) for job in jobs]
+    bands = [Band(job.queue, job.priority) for job in jobs]
     wanted = Counter(bands)
-    entries: dict[_Band, list[Entry]] = {band: [] for band in wanted}
+    entries: dict[Band, list[Entry]] = {band: [] for band in wanted}
     for job in oldest:
-        entries.get(_Band(job.queue, job.priority), []).append(Entry(job.fair or "", job.due, job.id))
+        entries.get(Band(job.queue, job.priority), []).append(Entry(job.fair or "", job.due, job.id))
     last = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
     chosen = _read_in_turn(
         rotation, {band: entries[band] for band in wanted if band in longer}, wanted, last, request.skip_tasks, send
@@ -157,40 +169,61 @@ def _ids_in_turn(
 
 def _read_in_turn(
     rotation: Rotation,
-    oldest: Mapping[_Band, Sequence[Entry]],
-    wanted: Mapping[_Band, int],
-    last: Mapping[_Band, str | None],
+    oldest: Mapping[Band, Sequence[Entry]],
+    wanted: Mapping[Band, int],
+    last: Mapping[Band, str | None],
     skip_tasks: Mapping[str, Sequence[str]],
     send: Send,
-) -> dict[_Band, list[str]]:
+) -> dict[Band, list[str]]:
     """Return the next ids of each band. There are fewer than wanted if some keys have too few jobs for all rounds."""
     if not oldest:
         return {}
     began, positions = monotonic(), rotation.keyless_positions
     if began >= rotation.rescan_at:
         positions.clear()
-        rotation.rescan_at = began + _RESCAN_INTERVAL
+        rotation.rescan_at = began + key_spans.RESCAN_INTERVAL
+        key_spans.forget_expired(rotation)
+    skips = {band: as_json(skip_tasks.get(band.queue, ())) for band in oldest}
     calls: list[Call] = []
     for band, entries in oldest.items():
         first, after = entries[0], last[band]
-        due, id = max(positions.get(band, (first.due, first.id)), (first.due, first.id))
-        params = {"queue": band.queue, "priority": band.priority, "since": first.due, "since_id": first.id}
-        params |= {"after": first.key if after is None else after, "first_due": due, "job_id": id, "many": wanted[band]}
-        if band.partition is None:
-            calls.append(("next_in_turn", params))
+        if after is None:
+            after = first.key
+        due, id = max(positions.get((band, skips[band]), (first.due, first.id)), (first.due, first.id))
+        params = {"queue": band.queue, "priority": band.priority, "since": first.due, "since_id": first.id, "skip": skips[band]}
+        params |= {"after": after, "first_due": due, "job_id": id, "many": wanted[band]}
+        if band.partition is not None:
+            params |= {"name": band.partition.limit, "key": band.partition.key}
+        if skip := tuple(skip_tasks.get(band.queue, ())):
+            calls.append(_skipping_call(rotation, band, skip, after, wanted[band], params, send))
         else:
-            calls.append(("next_in_turn" + AMONG_HELD, params | {"name": band.partition.limit, "key": band.partition.key}))
+            calls.append(("next_in_turn" + band.suffix, params))
     results = send(calls)
     if not positions:
-        rotation.rescan_at = max(rotation.rescan_at, began + (monotonic() - began) / _RESCAN_SHARE)
+        rotation.rescan_at = max(rotation.rescan_at, began + (monotonic() - began) / key_spans.RESCAN_SHARE)
     chosen = {}
     for (band, entries), rows in zip(oldest.items(), results, strict=True):
-        skipped = skip_tasks.get(band.queue, ())
-        found = [Entry(key, due, id) for key, due, id, task in rows if key is not None and task not in skipped]
+        found = [Entry(key, due, id) for key, due, id, _ in rows if key is not None]
         _, due, id, rounds = next(row for row in rows if row[0] is None)
-        positions[band] = min(((row[1], row[2]) for row in rows if row[0] == ""), default=(due, id))
+        positions[band, skips[band]] = min(((row[1], row[2]) for row in rows if row[0] == ""), default=(due, id))
         chosen[band] = by_key([*entries, *found], last[band], int(rounds))
     return chosen
+
+
+def _skipping_call(
+    rotation: Rotation, band: Band, skip: tuple[str, ...], after: str, wanted: int, params: Params, send: Send
+) -> Call:
+    """Return the query for the next jobs of a band in which tasks are skipped."""
+    by_skip = rotation.key_spans.setdefault(band, {})
+    spans = by_skip.get(skip)
+    if spans is None or monotonic() >= spans.expires_at:
+        spans = by_skip[skip] = key_spans.survey(band.suffix, params, send)
+    elif spans.is_useful:
+        key_spans.extend(spans, band.suffix, params, send)
+    if not spans.is_useful:
+        return "next_in_turn" + band.suffix, params
+    entries = key_spans.next_keys(spans, after, wanted, band.suffix, params, send)
+    return "next_in_spans" + band.suffix, {**params, "entries": entries}
 
 
 def _partition_turns(partitions: Iterable[Partition], send: Send) -> dict[Partition, dict[str, str]]:

@@ -11,12 +11,17 @@
 state = {band_state} and queue = :queue and priority = :priority
 
 -- fragment: in_band_with_key
--- The same for a job with a key, in a form that only the indexes by key can serve. `since` and `since_id` are the position of the
--- band's first job. On Postgres, they spare the table a visit for each dead entry before it.
-state || '' = {band_state} and queue = :queue and priority = :priority and fair is not null and (due, id) >= (:since, :since_id)
+-- The same for a job with a key, in a form that only the indexes by key can serve.
+state || '' = {band_state} and queue = :queue and priority = :priority and fair is not null
 
 -- fragment: first_key
-select fair from rota_jobs where {in_band_with_key}
+-- `since` and `since_id` are the position of the band's first job. On Postgres, they spare the table a visit for each dead entry
+-- before it.
+select fair from rota_jobs where {in_band_with_key} and (due, id) >= (:since, :since_id) and {is_not_skipped}
+
+-- fragment: in_key_span
+-- Whether a job is one to take for a row of `keys`.
+{in_band_with_key} and fair = keys.name and (due, id) >= (keys.since, keys.since_id) and due <= keys.last_due and {is_not_skipped}
 
 -- fragment: next_keys
 -- Defines `keys`, the first `many` fairness keys after `after`, wrapping around, and `rounds`, in which they could supply `many`
@@ -35,29 +40,51 @@ with recursive later (name, number) as (
     select ({first_key} and fair > earlier.name and fair <= :after order by fair limit 1), number + 1
     from earlier
     where name is not null and number < :many
-), keys as (
-    select name from later where name is not null
-    union all
-    select name from earlier where name is not null
-), rounds (number) as (
-    select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
-)
+), keys (name, since, since_id, last_due) as (
+    select name, :since, :since_id, 9223372036854775807
+    from (select name from later union all select name from earlier) as either
+    where name is not null
+), rounds (number) as ({rounds})
+
+-- fragment: given_keys
+-- Defines the same from `entries`: [key, due, id, last due].
+with keys (name, since, since_id, last_due) as materialized ({span_entries}), rounds (number) as ({rounds})
+
+-- fragment: rounds
+select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
 
 -- fragment: first_without_key
 -- No index has only these jobs, so the search passes those with a key, from the position `first_due`, `job_id`.
 select '' as fair, due, id, task
 from rota_jobs
-where {in_band} and fair is null and (due, id) >= (:first_due, :job_id)
+where {in_band} and fair is null and (due, id) >= (:first_due, :job_id) and {is_not_skipped}
 order by due, id
 limit (select number from rounds)
 
 -- fragment: band_end
 select cast(null as text), due, id, cast((select number from rounds) as text)
-from (select due, id from rota_jobs where {in_band} order by due desc, id desc limit 1) as newest
+from ({last_in_band}) as newest
+
+-- fragment: last_in_band
+select due, id from rota_jobs where {in_band} order by due desc, id desc limit 1
+
+-- fragment: key_spans
+select case when {is_not_skipped} then fair end, count(*), min(due), max(due)
+from (select fair, task, due from rota_jobs where {in_band} and (due, id) > (:since, :since_id) order by due, id) as added
+where fair is not null
+group by 1
+limit :limit
+
+-- fragment: first_in_spans
+{given_keys}
+select name,
+       (select due from rota_jobs where {in_key_span} order by due, id limit 1),
+       (select id from rota_jobs where {in_key_span} order by due, id limit 1)
+from keys
 
 -- name: next_in_turn
 -- The first jobs of the next keys, as [key, due, id, task]. A row without a key has the position of the band's last job, and the
--- number of rounds in place of the task.
+-- number of rounds in place of the task. The tasks in `skip` are passed over.
 {next_keys}
 {first_of_keys}
 
@@ -65,6 +92,44 @@ from (select due, id from rota_jobs where {in_band} order by due desc, id desc l
 -- The same for the jobs that a partition holds.
 {next_keys}
 {first_of_keys}
+
+-- name: next_in_spans
+-- Like `next_in_turn`, for the given keys.
+{given_keys}
+{first_of_keys}
+
+-- name: next_in_spans_among_held
+-- The same for the jobs that a partition holds.
+{given_keys}
+{first_of_keys}
+
+-- name: last_in_band
+-- The position of the band's last job.
+{last_in_band}
+
+-- name: last_in_band_among_held
+-- The same for the jobs that a partition holds.
+{last_in_band}
+
+-- name: key_spans
+-- The keys of the jobs after a position, as [key, jobs, first due, last due]. The skipped jobs have a row without a key.
+{key_spans}
+
+-- name: key_spans_among_held
+-- The same for the jobs that a partition holds.
+{key_spans}
+
+-- name: first_in_spans
+-- The position of the first job of each given key, locked or not, as [key, due, id]. It is null if there is none.
+{first_in_spans}
+
+-- name: first_in_spans_among_held
+-- The same for the jobs that a partition holds.
+{first_in_spans}
+
+-- name: waiting_positions
+-- The tasks of these waiting jobs, and their positions among the turns.
+select task, queue, priority, fair, due, id from rota_jobs where id in :ids
 
 -- name: release_ids
 -- Requeue these held jobs, which this transaction has locked, and return each one's queue and task.

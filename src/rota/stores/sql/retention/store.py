@@ -43,11 +43,13 @@ class SqlRetention(SqlFeature):
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
                 break
             self._database.send([("prune_partitions", {"limit": _PARTITIONS_PER_JOB * limit, "now": now})], durable=False)
-        [(recheck_too_late, schedules_expired, keys_expired, index_unneeded)] = self._database.read(
+        [(recheck_too_late, schedules_expired, keys_expired, index_unneeded, held_index_unneeded)] = self._database.read(
             "maintenance_due", {"now": now}
         )
         if index_unneeded:
             self._database.send([("drop_task_index", {})], durable=False)
+        if held_index_unneeded:
+            self._database.send([("drop_held_index", {})], durable=False)
         if keys_expired:
             lasting.prune(self._database, now)
         if schedules_expired:

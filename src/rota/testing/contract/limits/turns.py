@@ -11,10 +11,14 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Backlog, Claimed, ClaimRequest, Completion, Edit, Released, Rotation, Succeeded, Transition
+from rota.rules.limits import Limit
+from rota.rules.queues.pauses import pause_name
 from rota.stores.base import ExtendedStore, Store
 from rota.testing.contract.helpers import NOW, OUTCOMES, change, finish, having, put, row
-from rota.testing.contract.limits.helpers import NONE, ONE, job, join_worker, mail
+from rota.testing.contract.limits.helpers import NONE, ONE, admit, admit_all, job, join_worker, mail, succeed
 from rota.testing.limit_cases import DeclaredLimits
+
+_SHARED = DeclaredLimits({task: {"concurrency": Limit(1, name="shared")} for task in ("mail", "post", "other")})
 
 
 class _Worker:
@@ -25,6 +29,9 @@ class _Worker:
         self.id = join_worker(store)
         self.request = ClaimRequest(self.id, tuple(weights or ["default"]), 0, rotation=Rotation(True, weights))
         self._ends: list[Completion] = []
+
+    def skip(self, *tasks: str) -> None:
+        self.request = replace(self.request, skip_tasks=dict.fromkeys(self.request.queues, tasks) if tasks else {})
 
     def claim(self, slots: int = 1, now: Micros = NOW) -> list[Claimed]:
         found = self._store.admit(replace(self.request, limit=slots, slots=slots), self._limits, now)
@@ -44,6 +51,16 @@ class _Worker:
 def _put(store: Store, keys: str, **options: Any) -> None:
     """Insert a job for each letter, which is its key. A dash is a job without a key."""
     put(store, *(job(fair=None if key == "-" else key, **options) for key in keys))
+
+
+def _hold_all(store: Store, queue: str = "default") -> None:
+    """Let the shared limit hold every job of the queue, and then free its permit."""
+    worker = join_worker(store)
+    put(store, job(priority=9))
+    [first] = admit_all(store, worker, _SHARED)
+    while admit(store, worker, _SHARED, queues=(queue,)).more:
+        pass
+    succeed(store, worker, first)
 
 
 def _keys(jobs: Sequence[Claimed]) -> str:
@@ -109,6 +126,65 @@ class FairShare:
         worker = _Worker(store)
         worker.request = replace(worker.request, skip_tasks={"default": ("foreign",)})
         assert sorted(_keys(worker.run(4, 2))) == list("aaaacc")
+
+    @pytest.mark.parametrize(("held", "key", "skipped"), [(True, "b", 3), (False, "b", 250), (True, "-", 250), (False, "-", 1)])
+    def test_key_keeps_its_turns_behind_its_skipped_jobs(self, store: Store, held: bool, key: str, skipped: int) -> None:
+        store = having(store, "backlogs", "retire")
+        worker = _Worker(store, _SHARED if held else NONE)
+        _put(store, "a" * 12)
+        _put(store, (key + "c") * skipped, task="post")
+        _put(store, key * 2)
+        if held:
+            _hold_all(store)
+        worker.skip("post")
+        ran = worker.run(6)
+        assert {each.task for each in ran} == {"mail"}
+        assert Counter(_keys(ran[:4])) == {"a": 2, key: 2}
+        _put(store, "c")
+        assert "c" in _keys(worker.run(3))
+
+    @pytest.mark.parametrize("held", [True, False])
+    def test_skipped_jobs_keep_their_order(self, store: Store, held: bool) -> None:
+        store = having(store, "backlogs", "retire")
+        worker = _Worker(store, _SHARED if held else NONE)
+        _put(store, "a" * 6)
+        _put(store, "bbb---", task="post")
+        _put(store, "bbb---")
+        if held:
+            _hold_all(store)
+        worker.skip("post")
+        assert len(worker.run(3)) == 3
+        worker.skip()
+        ran = worker.run(15)
+        assert len(ran) == 15
+        for key in ("b", None):
+            own = [each.id for each in ran if each.fair == key]
+            assert own == sorted(own)
+
+    @pytest.mark.parametrize(("queue", "by_key"), [("default", True), ("second", False), ("default", False), ("second", True)])
+    def test_permit_passes_over_paused_jobs_to_another_workers_job(self, store: Store, queue: str, by_key: bool) -> None:
+        store = having(store, "backlogs", "retire")
+        unable, able = _Worker(store, _SHARED), _Worker(store, _SHARED, **{queue: 1})
+        unable.request = replace(unable.request, rotation=Rotation(by_key))
+        _put(store, "a" * 6, task="post", queue=queue)
+        _put(store, "a", queue=queue)
+        _hold_all(store, queue)
+        store.pause(pause_name("post"), now=NOW)
+        unable.skip("post", "mail")
+        able.skip("post")
+        assert unable.claim() == []
+        assert [each.task for each in able.claim()] == ["mail"]
+
+    def test_permit_passes_on_from_a_job_that_is_skipped_after_its_release(self, store: Store) -> None:
+        store = having(store, "backlogs", "retire")
+        worker = _Worker(store, _SHARED)
+        _put(store, "--", task="post")
+        _put(store, "-")
+        _hold_all(store)
+        put(store, job("unlimited", priority=1))
+        assert [each.task for each in worker.run(1)] == ["unlimited"]
+        worker.skip("post")
+        assert [each.task for each in worker.run(1)] == ["mail"]
 
     def test_job_keeps_its_key_until_a_debounce_replaces_it(self, store: Store) -> None:
         store = having(store, "backlogs")

@@ -4,19 +4,22 @@
 -- has their ranges, by limit and key. The held jobs of other partitions are read from the start of the index.
 
 -- fragment: held_survey
--- Each range, narrowed to its first and last job: [name, key, range].
+-- Each range, narrowed to its first and last job: [name, key, range]. The tasks in `skip_held` are left out.
 select coalesce(json_agg(json_build_array(
            r.name, r.key, json_build_array(r.queue, r.priority, head.due, head.id, tail.due))), '[]')::text
 from ({held_ranges_to_survey}) as r
-cross join lateral (select due, id from rota_jobs where {in_held_range} order by due, id limit 1) as head
+cross join lateral (select due, id from rota_jobs where {in_held_range} and {is_held_surveyed} order by due, id limit 1) as head
 cross join lateral (
     select due
     from rota_jobs
     where state = 'held' and held_limit = r.name and held_key = r.key and queue = r.queue and priority = r.priority
-      and due >= head.due and due <= r.last
+      and due >= head.due and due <= r.last and {is_held_surveyed}
     order by due desc
     limit 1
 ) as tail
+
+-- fragment: is_held_surveyed
+task <> all(array(select jsonb_array_elements_text((:skip_held)::jsonb)))
 
 -- fragment: held_ranges_to_survey
 {new_held_ranges}

@@ -1,5 +1,8 @@
 -- Postgres's queries for taking turns between fairness keys.
 
+-- fragment: span_entries
+select entry ->> 0, (entry ->> 1)::bigint, (entry ->> 2)::uuid, (entry ->> 3)::bigint from jsonb_array_elements(:entries) as entry
+
 -- fragment: first_of_keys
 -- The jobs are locked.
 select j.*
@@ -7,7 +10,7 @@ from keys
 cross join lateral (
     select fair, due, id, task
     from rota_jobs
-    where {in_band_with_key} and fair = keys.name
+    where {in_key_span}
     order by due, id
     limit (select number from rounds)
     for update skip locked

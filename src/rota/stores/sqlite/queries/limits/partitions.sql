@@ -103,7 +103,7 @@ where rowid in (
           from rota_jobs
           where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
             and (:worker is null or task in (select value from json_each((select tasks from rota_workers where id = :worker))))
-            and task not in (select value from json_each(:skip))
+            and {is_not_skipped}
           order by priority desc, due, id
           limit :many
       )

@@ -1,5 +1,9 @@
 -- SQLite's queries for taking turns between fairness keys.
 
+-- fragment: span_entries
+select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]')
+from json_each(:entries)
+
 -- fragment: first_of_keys
 select json_group_array(json_array(fair, due, id, task)) as packed
 from (
@@ -8,7 +12,7 @@ from (
     where j.rowid in (
         select rowid
         from rota_jobs
-        where {in_band_with_key} and fair = keys.name
+        where {in_key_span}
         order by due, id
         limit (select number from rounds)
     )
@@ -31,7 +35,7 @@ where hop.queue is not null
   and j.rowid in (
       select rowid
       from rota_jobs
-      where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+      where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_not_skipped}
       order by priority desc, due, id
       limit :many
   )

@@ -1,0 +1,91 @@
+"""Finds the fairness keys that have jobs to claim, in a band that has many jobs of skipped tasks.
+
+No index has both the key and the task, so every round of turns would read those jobs. Instead, a worker reads the band now and
+then, and remembers where each key's other jobs are. In between, it reads only the jobs that were added at the end. A job that
+arrives with an earlier due time gets its turn after the next full read, or as one of the oldest jobs.
+"""
+
+from __future__ import annotations
+
+from rota._utils.clock import Micros, monotonic
+from rota.model.workers import KeySpan, KeySpans, Rotation
+from rota.stores.base.dialect import Params
+from rota.stores.sql.database import Send
+from rota.stores.sql.feature import MIN_ID
+from rota.stores.sql.rows import as_json
+
+RESCAN_INTERVAL = 1.0
+"""The least seconds between searches of a whole band. They find the jobs that were committed late."""
+RESCAN_SHARE = 0.05
+"""The most time that those searches may take."""
+_MAX_SKIPPED = 200
+"""Turns step over this many skipped jobs without spans."""
+_MAX_KEYS = 1_000
+"""A band with this many keys has no spans either, because all the jobs of a round share the cost of the skipped ones."""
+_START = (-(2**63), MIN_ID)
+
+
+def survey(suffix: str, params: Params, send: Send) -> KeySpans:
+    """Read a whole band. `suffix` and `params` are those of its query `next_in_turn`."""
+    began = monotonic()
+    spans = KeySpans(_START)
+    skipped = extend(spans, suffix, params, send)
+    if skipped <= _MAX_SKIPPED:
+        spans.is_useful = False
+    spans.expires_at = began + max(RESCAN_INTERVAL, (monotonic() - began) / RESCAN_SHARE)
+    return spans
+
+
+def extend(spans: KeySpans, suffix: str, params: Params, send: Send) -> int:
+    """Add the jobs after `spans.end`, and return how many of them are skipped."""
+    since, since_id = spans.end
+    params = {**params, "since": since, "since_id": since_id, "limit": _MAX_KEYS + 1}
+    # The end is read first, so that a job that arrives between the two queries is not missed.
+    [(due, id)], rows = send([("last_in_band" + suffix, params), ("key_spans" + suffix, params)])
+    spans.end = (due, id)
+    skipped = 0
+    for key, count, first_due, last_due in rows:
+        if key is None:
+            skipped = count
+        else:
+            widen(spans, key, max((first_due, MIN_ID), (since, since_id)), last_due)
+    if len(spans.by_key) >= _MAX_KEYS:
+        spans.is_useful = False
+    return skipped
+
+
+def widen(spans: KeySpans, key: str, first: tuple[Micros, str], last_due: Micros) -> None:
+    """Make the span of a key include these positions."""
+    known = spans.by_key.get(key, KeySpan(first, last_due))
+    spans.by_key[key] = KeySpan(min(known.first, first), max(known.last_due, last_due))
+
+
+def forget_expired(rotation: Rotation) -> None:
+    now = monotonic()
+    for band, by_skip in list(rotation.key_spans.items()):
+        if current := {skip: spans for skip, spans in by_skip.items() if spans.expires_at > now}:
+            rotation.key_spans[band] = current
+        else:
+            del rotation.key_spans[band]
+
+
+def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Params, send: Send) -> str:
+    """Return the spans of the first `wanted` keys after `after` that still have jobs, as JSON. Forget those that have none."""
+    keys = sorted(spans.by_key, key=lambda key: (key <= after, key))
+    found: list[str] = []
+    count = wanted
+    while keys and len(found) < wanted:
+        asked, keys = keys[:count], keys[count:]
+        [rows] = send([("first_in_spans" + suffix, {**params, "entries": _spans_json(spans, asked)})])
+        for key, due, id in rows:
+            if id is None:
+                del spans.by_key[key]
+            else:
+                spans.by_key[key] = KeySpan((due, id), spans.by_key[key].last_due)
+        found += [key for key in asked if key in spans.by_key]
+        count *= 2
+    return _spans_json(spans, found[:wanted])
+
+
+def _spans_json(spans: KeySpans, keys: list[str]) -> str:
+    return as_json([(key, *spans.by_key[key].first, spans.by_key[key].last_due) for key in keys])
