@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
+from applications.contention import Contention, draw_contention
 from applications.plans import Plan, draw, shrink
 from applications.world import World
 from rota import Rota
@@ -80,3 +81,26 @@ def test_promises_hold_with_tiny_sizes(store_url: str, seeds: range) -> None:
     """`check` plays each seed on SQLite too."""
     with tiny_sizes("counts"):
         check(seeds, store_url)
+
+
+def check_contention(seeds: range, url: str) -> None:
+    def play(plan: Plan) -> tuple[str, str] | None:
+        return Contention(emptied(url), plan).play()
+
+    for seed in seeds:
+        if play(draw_contention(seed)) is not None:
+            plan = shrink(draw_contention(seed), lambda smaller: play(smaller) is not None)
+            pytest.fail(f"seed {seed}: {play(plan)}\n{pformat(plan, width=128, sort_dicts=False)}", pytrace=False)
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("seeds", blocks(10, quick=0, slow=10, full=100))
+def test_a_drain_leaves_no_job_that_can_start(store_url: str, seeds: range) -> None:
+    check_contention(seeds, store_url)
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=20))
+def test_a_drain_leaves_no_job_that_can_start_with_tiny_sizes(store_url: str, seeds: range) -> None:
+    with tiny_sizes("counts"):
+        check_contention(seeds, store_url)

@@ -8,10 +8,11 @@ import pytest
 from redis import Redis
 
 from rota._utils.clock import SECOND
-from rota.model import ClaimRequest, State, Transition
+from rota.model import ClaimRequest, Rotation, State, Transition
 from rota.rules.limits import Limit
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency, Size
+from rota.rules.queues.pauses import pause_name
 from rota.stores.base import Store
 from rota.testing.contract.helpers import MINUTE, NOW, change, ids, put
 from rota.testing.contract.limits.helpers import (
@@ -25,6 +26,7 @@ from rota.testing.contract.limits.helpers import (
     limit_row,
     mail,
     running_and_held,
+    succeed,
 )
 from rota.testing.limit_cases import DeclaredLimits
 from support.redis_servers import RedisServer
@@ -32,6 +34,8 @@ from support.redis_servers import RedisServer
 LASTING = {"{rota}:version"}
 EACH_TENANT = mail(concurrency=Limit(1, key=lambda tenant: tenant, name="tenant"))
 MANY = 4_000
+SHARED = DeclaredLimits({task: {"concurrency": Limit(1, name="shared")} for task in ("mail", "post")})
+SKIP = {"default": ("post",)}
 
 
 @pytest.fixture
@@ -106,6 +110,64 @@ def test_what_a_claim_does_is_no_more_where_much_is_held(store: Store, keys: Red
         return sum(stat["calls"] for name, stat in keys.info("commandstats").items() if not name.startswith("cmdstat_config"))
 
     assert cost(1, MANY) <= cost(2, 50)
+
+
+def hold_all(store: Store, worker: str) -> None:
+    """Let the shared limit hold every job, and then free its permit."""
+    put(store, job(priority=9))
+    succeed(store, worker, *admit_all(store, worker, SHARED))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("held", "tenants"), [(True, 3), (False, 3), (True, MANY)])
+def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, keys: Redis, held: bool, tenants: int) -> None:
+    worker = join_worker(store)
+    put(store, *(job("post", fair=str(number % tenants)) for number in range(MANY)))
+    if held:
+        hold_all(store, worker)
+    store.pause(pause_name("post"), now=NOW)
+    put(store, *(job(fair=key) for key in "012" for _ in range(10)))
+    request = ClaimRequest(worker, ("default",), 4, 4, skip_tasks=SKIP, rotation=Rotation(True))
+
+    def run() -> str | None:
+        [claimed] = store.admit(request, SHARED, NOW).claimed
+        succeed(store, worker, claimed)
+        return claimed.fair
+
+    assert {run() for _ in range(6)} == set("012")
+    keys.config_resetstat()
+    assert sorted(run() for _ in range(9)) == list("000111222")
+    assert keys.info("stats")["keyspace_hits"] < MANY
+    assert running_and_held(store, "shared") == (0, 15 + MANY * held)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("replaces", [False, True])
+def test_a_job_that_joins_skipped_ones_is_claimed_at_once(store: Store, keys: Redis, replaces: bool) -> None:
+    request = ClaimRequest(join_worker(store), ("default",), 5, skip_tasks=SKIP)
+    jobs = [job("mail" if number in (MANY // 2, MANY) else "post") for number in range(MANY + 1)]
+    middle = jobs.pop(MANY // 2)
+    put(store, *jobs)
+    assert ids(store.claim(request, NOW)) == [jobs[-1].id]
+    put(store, middle)
+    if replaces:
+        change(store, Transition.CANCEL, jobs[MANY // 2].id)
+    keys.config_resetstat()
+    assert ids(store.claim(request, NOW)) == [middle.id]
+    assert replaces or keys.info("stats")["keyspace_hits"] < MANY // 2
+    assert {keys.ttl(key) > 0 for key in keys.keys("*:spans:*")} == {True}
+
+
+@pytest.mark.parametrize("timed", [False, True])
+def test_a_held_job_starts_as_soon_as_the_pause_of_its_task_ends(store: Store, timed: bool) -> None:
+    worker = join_worker(store)
+    put(store, job("post"))
+    hold_all(store, worker)
+    store.pause(pause_name("post"), until=NOW + SECOND if timed else None, now=NOW)
+    assert admit_all(store, worker, SHARED) == []
+    if not timed:
+        store.resume(pause_name("post"), now=NOW)
+    assert len(admit_all(store, worker, SHARED, NOW + SECOND)) == 1
 
 
 def test_a_partition_frees_as_many_as_it_has_permits_for_however_many_it_holds(store: Store, keys: Redis) -> None:

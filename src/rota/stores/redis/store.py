@@ -188,7 +188,11 @@ class RedisStore(
         return next(iter(records.tasks(self._ready().run("declarations", name))), None)
 
     def claim(self, ask: ClaimRequest, now: Micros | None = None) -> list[Claimed]:
-        return self.finish(ask.worker, [], ask, now).claimed
+        while True:
+            result = self.finish(ask.worker, [], ask, now)
+            # One script steps over a bounded number of skipped jobs.
+            if result.claimed or not ask.skip_tasks or result.next_in != 0:
+                return result.claimed
 
     def finish(
         self, worker: str, ends: Sequence[Completion], ask: ClaimRequest | None = None, now: Micros | None = None

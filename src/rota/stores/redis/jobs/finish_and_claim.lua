@@ -8,7 +8,7 @@
 -- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
 --
 -- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then also has whether the claim needs
--- `admit`, and the time until a partition has capacity.
+-- `admit`, and the time until a partition has capacity. With `skip_tasks`, that time is 0 if more jobs must be stepped over.
 --
 -- `offer` is [queues, skip_paused, limited, deliverable] to make an offer, true to keep the current one, and false to withdraw it.
 
@@ -243,6 +243,9 @@ local function claim_and_reply()
   end
   for number = 1, followers and #followers or 0 do
     if load(followers[number])[STATE] == 'queued' then notify() end
+  end
+  if skip and Skipping.unfinished then
+    return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. pack({}, false, 0))
   end
   if plain_only then
     local status = pack({}, needs_admit, Limits.until_available(plain_only[1]) or nil)

@@ -1,22 +1,23 @@
 -- flags: none
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
--- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks, by_key, by_queue].
+-- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks, by_key, by_queue, exact].
 --
 -- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
 -- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
 -- requeued than `slots`. `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity
 -- for. `starts` is the most start times to reserve. With `by_key`, fairness keys take turns. With `by_queue`, each queue
--- supplies `limit` jobs, and the caller chooses between them.
+-- supplies `limit` jobs, and the caller chooses between them. With `exact`, no job is requeued or returned until all skipped
+-- jobs that may affect the order have been stepped over, which can take several calls.
 --
 -- Returns nil if the worker is not registered, and the current overrides, with no changes, if they differ. Otherwise returns
 -- nil and: the number of passes; whether jobs of other queues were requeued; 0 if partitions are still due, or else, if there
 -- are no jobs, the time until a partition has capacity; whether the due partitions must be rechecked before jobs are returned;
--- and the jobs as [id, task, args, queue, priority].
+-- the jobs as [id, task, args, queue, priority]; and whether another call must first step over more skipped jobs.
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 local max_bytes = input[12] > 0 and input[12] or math.huge
 if input[13] then queues = unpaused(queues) end
-local skip, by_key, by_queue = input[14], input[15], input[16]
+local skip, by_key, by_queue, exact = unpack(input, 14, 17)
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 local MAX_SWEEPS, SWEEP_STEP = 10, 500 -- for the ids of deleted jobs in a waitlist
@@ -27,6 +28,8 @@ for _, queue in ipairs(queues) do requested[queue] = true end
 
 local requeued, other_queues, passes, partitions = 0, false, 0, {}
 
+local function must_repeat() return exact and Skipping.unfinished end
+
 local function is_skipped(queue, task)
   for _, each in ipairs(skip and skip[queue] or {}) do
     if each == task then return true end
@@ -34,24 +37,59 @@ local function is_skipped(queue, task)
   return false
 end
 
--- Return a partition's waitlists by queue, for all tasks or only the given ones, and of those the skipped ones or the others.
-local function waitlists_of(partition, tasks, skipped)
-  local by_queue = {}
-  for _, field in ipairs(call('HKEYS', partition_key(partition))) do
-    local queue, task = field:match('^([^%z]*)%z(.*)$')
-    if queue and (not tasks or tasks[task]) and is_skipped(queue, task) == skipped then
-      by_queue[queue] = by_queue[queue] or {}
-      table.insert(by_queue[queue], field .. '\0' .. partition)
-    end
-  end
-  return by_queue
+-- Return when a task's pause ends, or nil if it is not paused.
+local function paused_until(task)
+  local pause = call('HGET', PAUSES, '\31task ' .. task) -- `rota.rules.queues.pauses.pause_name`
+  local ends_at = pause and (cmsgpack.unpack(pause)[2] or math.huge)
+  if ends_at and ends_at > now then return ends_at end
 end
 
--- Requeue the first `quota` jobs of these waitlists, which belong to one queue. Returns the number requeued and the number of
--- ids whose job key had been deleted.
-local function requeue_first(partition, queue, waitlist_names, quota, take_turns)
-  local ids, taken = peek_waitlists('held', waitlist_names, quota)
-  local chosen = take_turns and in_turn(ids)
+-- Return the groups of a partition's held jobs that each get a quota, and when the first pause of its tasks ends. A group has a
+-- queue, the names of its waitlists, and the `others` among the queue's held tasks. `only` is an optional set of tasks.
+--
+-- A task that this worker skips is a group by itself, because perhaps no worker takes it. The jobs of a paused task stay held.
+local function groups_of(partition, only)
+  local held_tasks, groups, resumes_at = {}, {}, math.huge
+  for _, field in ipairs(call('HKEYS', partition_key(partition))) do
+    local queue, task = field:match('^([^%z]*)%z(.*)$')
+    if queue then table.insert(members_of(held_tasks, queue), task) end
+  end
+  local function add_group(queue, members)
+    local group = {queue = queue, waitlists = {}, others = {}}
+    for _, task in ipairs(held_tasks[queue]) do
+      if members[task] then
+        table.insert(group.waitlists, queue .. '\0' .. task .. '\0' .. partition)
+      else
+        table.insert(group.others, task)
+      end
+    end
+    if #group.waitlists > 0 then groups[#groups + 1] = group end
+  end
+  for queue, tasks in pairs(held_tasks) do
+    local served = {}
+    for _, task in ipairs(tasks) do
+      local ends_at = paused_until(task)
+      if only then
+        served[task] = only[task]
+      elseif ends_at then
+        resumes_at = math.min(resumes_at, ends_at)
+      elseif is_skipped(queue, task) then
+        add_group(queue, {[task] = true})
+      else
+        served[task] = true
+      end
+    end
+    add_group(queue, served)
+  end
+  return groups, resumes_at
+end
+
+-- Requeue the first `quota` jobs of a group. Returns the number requeued and the number of ids whose job key had been deleted.
+local function requeue_first(partition, group, quota, take_turns)
+  local queue = group.queue
+  local ids, taken = peek_waitlists('held', group.waitlists, quota)
+  local chosen = take_turns and in_turn(ids, {[queue] = group.others})
+  if must_repeat() then return 0, 0 end
   for _, id in ipairs(chosen or {}) do
     local job = load(id)
     unindex_job(id, job)
@@ -83,13 +121,13 @@ local function requeue_first(partition, queue, waitlist_names, quota, take_turns
 end
 
 -- Requeue up to `quota` jobs, skipping deleted ones. Returns whether more deleted ones may remain.
-local function requeue_held(partition, queue, waitlist_names, quota, take_turns)
+local function requeue_held(partition, group, quota, take_turns)
   local scanned_count, moved, missing = 0, 0, 0
   repeat
-    moved, missing = requeue_first(partition, queue, waitlist_names, quota, take_turns)
+    moved, missing = requeue_first(partition, group, quota, take_turns)
     requeued, scanned_count, quota = requeued + moved, scanned_count + moved + missing, quota - moved
   until missing == 0 or quota == 0 or scanned_count >= MAX_REQUEUED
-  other_queues = other_queues or not requested[queue]
+  other_queues = other_queues or not requested[group.queue]
   return missing > 0 and quota > 0
 end
 
@@ -118,11 +156,11 @@ local function recheck(partition)
   elseif available then
     recheck_at = math.min(recheck_at, available)
   end
-  -- No claim may take a skipped job, as when its task is paused, so the others have their own quota.
-  for _, skipped in ipairs(quota and (skip and {false, true} or {false}) or {}) do
-    for queue, waitlist_names in pairs(waitlists_of(partition, tasks, skipped)) do
-      if requeue_held(partition, queue, waitlist_names, quota, by_key and size) then recheck_at = now end
-    end
+  if not quota then return recheck_at, available end
+  local groups, resumes_at = groups_of(partition, tasks)
+  recheck_at = math.min(recheck_at, resumes_at)
+  for _, group in ipairs(groups) do
+    if requeue_held(partition, group, quota, by_key and size) or must_repeat() then recheck_at = now end
   end
   return recheck_at, available
 end
@@ -131,7 +169,7 @@ end
 local function recheck_partitions(partitions)
   local updates, more = {}, #partitions == MAX_PARTITIONS
   for _, partition in ipairs(partitions) do
-    if requeued >= MAX_REQUEUED then
+    if requeued >= MAX_REQUEUED or must_repeat() then
       more = true
       break
     end
@@ -150,17 +188,20 @@ if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
 local present = Limits.changed_overrides(overrides)
 if present then return done(record(present, nil)) end
 
+-- A free permit may be waiting for a requeued job that this worker has begun to skip.
+if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_all() end
+
 partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
 local function build_reply(due, jobs)
   local next_in = #jobs == 0 and Limits.until_available(names) or nil
-  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs)
+  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, Skipping.unfinished and #jobs == 0)
 end
 
-while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED do
+while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED and not must_repeat() do
   partitions = recheck_partitions(partitions) and Limits.due_partitions(names, worker, MAX_PARTITIONS) or {}
 end
 should_notify = other_queues or requeued > (skip and 0 or math.max(slots, starts))
-if (#partitions > 0 and passes < max_passes) or limit == 0 then
+if (#partitions > 0 and passes < max_passes) or limit == 0 or must_repeat() then
   return done(build_reply(#partitions > 0, {}))
 end
 
@@ -205,4 +246,4 @@ for number = 1, by_queue and #queues or 1 do
   end
   for _, job in ipairs(jobs) do all[#all + 1] = job end
 end
-return done(build_reply(false, all))
+return done(build_reply(false, must_repeat() and {} or all))

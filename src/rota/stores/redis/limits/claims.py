@@ -57,6 +57,8 @@ class Candidates(Struct, array_like=True, frozen=True):
     """Whether those partitions must be rechecked before candidates are returned."""
     jobs: list[Found]
     """The jobs in claim order. With weights, that holds only within a queue."""
+    unfinished: bool
+    """Whether another call must step over more skipped jobs before candidates are returned."""
 
 
 class Admission(Struct, array_like=True, frozen=True):
@@ -168,9 +170,12 @@ class Admitter:
         if found is None:
             self._overrides = pairs_to_dict(present or ())
             return True
-        claims.rechecks += found.rechecks
         claims.other_queues |= found.other_queues
         claims.next_in = found.next_in
+        if found.unfinished:
+            claims.unfinished += 1
+            return True
+        claims.rechecks += found.rechecks
         if found.due and claims.may_recheck:
             return True
         if not found.jobs:
@@ -217,6 +222,7 @@ class Admitter:
             request.skip_tasks or None,
             _by_key(request),
             bool(request.rotation and request.rotation.weights),
+            claims.unfinished < MAX_STEPS // 2,  # after that, jobs start out of turn rather than wait for a long search
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
@@ -249,6 +255,8 @@ class _ClaimProgress:
     held: int = 0
     rechecks: int = 0
     """The number of recheck passes made."""
+    unfinished: int = 0
+    """The number of steps that only stepped over skipped jobs."""
     limited: bool = False
     """Whether any job was subject to a limit."""
     reserved: bool = False

@@ -1,16 +1,129 @@
--- Claims that leave some tasks to other workers.
+-- Claims that step over the jobs of some tasks: those that are paused, blocked or left to other workers.
+--
+-- A *span* is a series of skipped jobs in a sorted set. A hash remembers the last member and the length of spans, by their first
+-- member, so that a claim jumps over a backlog. A span whose length has changed is read again. Spans nest as in a skip list, so
+-- that only the jobs near the change are read.
+--
+-- If one job leaves a span and another joins it, the length hides the change. Spans are therefore forgotten when the counters
+-- show that a job was missed, and after some time if only the order is at stake.
 
-local SKIP_STEP, MAX_SKIP_STEP = 20, 1000 -- the extra jobs in the first step of a scan, and the jobs in its largest
-local MAX_SKIPPED, MIN_REMEMBERED, REMEMBER_FOR = 2000, 500, 5000000
-local RESCAN_FACTOR = 250 -- microseconds between rescans, for each skipped job
+local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8 -- the steps of one script, and the steps that are worth a span
+local FIRST_LEVEL_STEP, LEVEL_FACTOR = 16, 4 -- the mean length of the shortest spans, and its growth with each level
+local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000 -- microseconds between rescans: at least, and for each job
+local SPANS_TIMEOUT = 600 -- seconds after which unused spans expire
 
-local Skipping = {}
+-- `unfinished` is set when the script has used up its steps. The next script continues where it stopped.
+local Skipping = {steps = 0, unfinished = false}
 
--- Return how many queued jobs of tasks other than these each queue has. The tasks are sets by queue.
-function Skipping.count_others(skipped)
+-- Return a filter for this list of tasks: `tasks` is their set, and `name` is the same for all workers that skip them.
+function Skipping.filter(list_of_tasks)
+  local tasks = {}
+  for _, task in ipairs(list_of_tasks) do tasks[task] = true end
+  table.sort(list_of_tasks)
+  return {tasks = tasks, name = redis.sha1hex(table.concat(list_of_tasks, '\0'))}
+end
+
+-- Record which tasks a worker skips in any queue, and return whether they have changed.
+function Skipping.record_tasks(worker, skip)
+  if not skip then return call('HDEL', skipping_key(worker), 'tasks') == 1 end
+  local all, seen = {}, {}
+  for _, tasks in pairs(skip) do
+    for _, task in ipairs(tasks) do
+      if not seen[task] then all[#all + 1] = task end
+      seen[task] = true
+    end
+  end
+  local name = Skipping.filter(all).name
+  if call('HGET', skipping_key(worker), 'tasks') == name then return false end
+  call('HSET', skipping_key(worker), 'tasks', name)
+  return true
+end
+
+-- Return whether the filter skips the job whose id ends this member.
+function Skipping.skips(filter, member)
+  if not next(filter.tasks) then return false end
+  local id = member:sub(-32)
+  if job_cache[id] == nil then fetch({id}) end
+  return job_cache[id] and filter.tasks[(group_of(job_cache[id]))]
+end
+
+function Skipping.spans_key(key, filter) return base .. ':spans:' .. filter.name .. key:sub(#base + 1) end
+
+-- Forget the spans of a sorted set if they are old. The time between rescans grows with their cost.
+function Skipping.forget_old(key, filter)
+  if not next(filter.tasks) then return end
+  local spans = Skipping.spans_key(key, filter)
+  local since = call('HGET', spans, 'since')
+  if since and math.abs(now - since) > math.max(REMEMBER_FOR, RESCAN_FACTOR * call('ZCARD', key)) then call('UNLINK', spans) end
+end
+
+-- Return the number of levels at which a member ends one span and begins the next.
+function Skipping.height(member)
+  local hash, height, length = tonumber(redis.sha1hex(member):sub(1, 6), 16) + 1, 0, FIRST_LEVEL_STEP
+  while hash % length == 0 do
+    height = height + 1
+    length = length * LEVEL_FACTOR
+  end
+  return height
+end
+
+-- Step over the skipped jobs of a sorted set, from the skipped member `first` on. Returns the next member and its rank, or nil at
+-- the end of the set or of the script's steps. The span of level 0 is the whole series.
+function Skipping.pass(key, filter, first)
+  local spans = Skipping.spans_key(key, filter)
+  local function remember(level, from, to)
+    call('HSET', spans, level .. ':' .. from.member, cmsgpack.pack(to.member, to.rank - from.rank))
+    call('HSETNX', spans, 'since', now)
+  end
+  local function end_of_span(level, from)
+    local span = call('HGET', spans, level .. ':' .. from.member)
+    if not span then return nil end
+    local member, length = cmsgpack.unpack(span)
+    if call('ZRANK', key, member) == from.rank + length then return {member = member, rank = from.rank + length} end
+  end
+  local open = {} -- by level, the start of a span that is not yet remembered
+  local function step_from(entry)
+    local height = Skipping.height(entry.member)
+    for level = 1, height do
+      if open[level] then remember(level, open[level], entry) end
+      open[level] = nil
+    end
+    for level = height, 1, -1 do
+      local last = end_of_span(level, entry)
+      if last then return last end
+      open[level] = entry
+    end
+    return {member = call('ZRANGE', key, entry.rank + 1, entry.rank + 1)[1], rank = entry.rank + 1}
+  end
+  local start = {member = first, rank = call('ZRANK', key, first)}
+  local entry = end_of_span(0, start) or start
+  local steps, last = 0, nil
+  while entry.member and Skipping.skips(filter, entry.member) do
+    if steps >= MIN_REMEMBERED and Skipping.steps + steps >= MAX_SKIPPED then
+      Skipping.unfinished = true
+      call('HSET', spans, 'since', now)
+      entry = {}
+      break
+    end
+    last = entry
+    entry = step_from(entry)
+    steps = steps + 1
+  end
+  Skipping.steps = Skipping.steps + steps
+  if steps >= MIN_REMEMBERED then
+    -- Other workers may take the skipped jobs, which leaves their spans behind.
+    if call('HLEN', spans) > LEVEL_FACTOR * call('ZCARD', key) then call('UNLINK', spans) end
+    remember(0, start, last)
+  end
+  call('EXPIRE', spans, SPANS_TIMEOUT)
+  return entry.member, entry.rank
+end
+
+-- Return how many queued jobs each queue has that its filter does not skip.
+function Skipping.count_others(filters)
   local totals = {}
   local function add_up(queue, task, jobs)
-    if not (skipped[queue] and skipped[queue][task]) then totals[queue] = (totals[queue] or 0) + jobs end
+    if filters[queue] and not filters[queue].tasks[task] then totals[queue] = (totals[queue] or 0) + jobs end
   end
   local counters = call('HGETALL', COUNTS)
   for at = 1, #counters, 2 do
@@ -23,75 +136,65 @@ function Skipping.count_others(skipped)
   return totals
 end
 
--- Append the first `limit` jobs of a waitlist that are not of these tasks to `found`. One call passes a bounded number of jobs.
--- The hash `cursors` remembers where a long run of skipped jobs ended, and the next call resumes there.
-function Skipping.scan(found, key, priority, tasks, limit, cursors)
-  local resume = call('HGET', cursors, key)
-  local from = (resume and call('ZRANK', key, resume) or -1) + 1
-  local step, skipped, kept, leading, last = math.min(limit + SKIP_STEP, MAX_SKIP_STEP), 0, 0, 0, nil
-  repeat
-    local page, ids = call('ZRANGE', key, from, from + step - 1, 'WITHSCORES'), {}
+-- Append the first `limit` jobs of a waitlist that the filter does not skip to `found`, and return how many there were.
+function Skipping.scan(found, key, priority, filter, limit)
+  local kept, rank = 0, 0
+  while rank and kept < limit do
+    local from = rank
+    local page, ids = call('ZRANGE', key, from, from + limit - kept - 1, 'WITHSCORES'), {}
+    if #page == 0 then break end
     for at = 1, #page, 2 do ids[#ids + 1] = page[at] end
-    fetch(ids)
-    for number, id in ipairs(ids) do
-      if job_cache[id] and tasks[(group_of(job_cache[id]))] then
-        skipped = skipped + 1
-        if kept == 0 then leading, last = skipped, id end
-      elseif kept < limit then
-        kept = kept + 1
-        found[#found + 1] = {head = id, due = tonumber(page[2 * number]), priority = priority, key = key}
+    if from == 0 then fetch(ids) end
+    while rank and rank < from + #ids do
+      local number = rank - from + 1
+      if Skipping.skips(filter, ids[number]) then
+        rank = select(2, Skipping.pass(key, filter, ids[number]))
+      else
+        found[#found + 1] = {head = ids[number], due = tonumber(page[2 * number]), priority = priority, key = key}
+        kept, rank = kept + 1, rank + 1
       end
     end
-    local ended = #ids < step
-    from, step = from + step, math.min(4 * step, MAX_SKIP_STEP)
-  until ended or kept == limit or skipped >= MAX_SKIPPED
-  if leading >= MAX_SKIPPED then
-    call('HSET', cursors, key, last, 'since', now)
-    notify() -- so that the worker claims again
-  elseif leading >= MIN_REMEMBERED or (resume and last) then
-    call('HSET', cursors, key, last, 'since', call('HGET', cursors, 'since') or now)
   end
   return kept
 end
 
--- Return the first jobs of each queue from the cursors on. Also return the age up to which the cursors can be trusted.
---
--- A job may have been queued before a cursor. The counters rule that out if all jobs were found. If there are more than the
--- claim takes, only their order is at stake, so the time between rescans grows with their cost.
-function Skipping.scan_queues(queues, limit, skipped, cursors)
-  local others, found, trusted_for = Skipping.count_others(skipped), {}, math.huge
+-- Return the first jobs of each queue. Also return the keys of the spans in the queues whose counters promise more jobs.
+function Skipping.scan_queues(queues, limit, filters)
+  local others, found, doubtful = Skipping.count_others(filters), {}, {}
   for _, queue in ipairs(queues) do
-    local total, length = others[queue] or 0, 0
+    local total, filter = others[queue] or 0, filters[queue]
     local left = math.min(limit, total)
-    local priorities = left > 0 and call('ZRANGE', base .. ':queued:priorities:' .. queue, 0, -1) or {}
-    for at = #priorities, 1, -1 do
-      local key = waitlist_key('queued', queue, priorities[at])
-      if total > limit then length = length + call('ZCARD', key) end
-      left = left - Skipping.scan(found, key, tonumber(priorities[at]), skipped[queue] or {}, left, cursors)
+    local priorities = left > 0 and call('ZREVRANGE', base .. ':queued:priorities:' .. queue, 0, -1) or {}
+    for _, priority in ipairs(priorities) do
+      local key = waitlist_key('queued', queue, priority)
+      if total > limit then Skipping.forget_old(key, filter) end
+      left = left - Skipping.scan(found, key, tonumber(priority), filter, left)
       if left == 0 then break end
     end
-    if left > 0 then
-      trusted_for = REMEMBER_FOR
-    elseif total > limit then
-      trusted_for = math.min(trusted_for, math.max(REMEMBER_FOR, RESCAN_FACTOR * (length - total)))
+    for _, priority in ipairs(left > 0 and priorities or {}) do
+      doubtful[#doubtful + 1] = Skipping.spans_key(waitlist_key('queued', queue, priority), filter)
     end
   end
-  return found, trusted_for
+  return found, doubtful
 end
 
 -- Like `peek_waitlists` for queued jobs, without the tasks that `skip` lists by queue. Returns the ids and the key of each.
 function Skipping.peek(worker, queues, limit, skip)
   flush()
-  local skipped, cursors = {}, cursors_key(worker)
-  for queue, tasks in pairs(skip) do
-    skipped[queue] = {}
-    for _, task in ipairs(tasks) do skipped[queue][task] = true end
+  local filters = {}
+  for _, queue in ipairs(queues) do filters[queue] = Skipping.filter(skip[queue] or {}) end
+  local found, doubtful = Skipping.scan_queues(queues, limit, filters)
+  -- A damaged counter must not cause one rescan after another.
+  local own = skipping_key(worker)
+  local rescanned_at = call('HGET', own, 'rescanned_at')
+  if Skipping.unfinished then
+    if rescanned_at then call('HSET', own, 'rescanned_at', now) end
+  elseif #doubtful > 0 and (not rescanned_at or math.abs(now - rescanned_at) > REMEMBER_FOR) then
+    for _, spans in ipairs(doubtful) do call('UNLINK', spans) end
+    found, doubtful = Skipping.scan_queues(queues, limit, filters)
+    if #doubtful > 0 then call('HSET', own, 'rescanned_at', now) end
   end
-  local found, trusted_for = Skipping.scan_queues(queues, limit, skipped, cursors)
-  if now - tonumber(call('HGET', cursors, 'since') or now) > trusted_for then
-    call('DEL', cursors)
-    found = Skipping.scan_queues(queues, limit, skipped, cursors)
-  end
+  if Skipping.unfinished then notify() end -- so that the worker claims again
   table.sort(found, function(one, other)
     if one.priority ~= other.priority then return one.priority > other.priority end
     return sorts_before(one, other)

@@ -102,6 +102,11 @@ function Partitions.recheck_all()
   for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do Partitions.recheck_limit(name) end
 end
 
+-- Do that if the pause with this name, which has changed, is a task's: the free permits then belong to other jobs.
+function Partitions.recheck_after_pause(name)
+  if name:find('^\31task ') then Partitions.recheck_all() end
+end
+
 -- Store field and timestamp pairs in a partition, and keep it at least until `keep`.
 function Partitions.retain(partition, keep, ...)
   call('HSET', partition_key(partition), ...)

@@ -2,16 +2,23 @@
 
 local MAX_PASSED_TURNS = 1000
 
--- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `skipped` is a set of tasks.
-local function band_in_turn(band, oldest, skipped, jobs)
+-- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `filter` skips tasks.
+local function band_in_turn(band, oldest, filter, jobs)
   local key, wanted, chosen, taken = Turns.key(band), #oldest, {}, {}
-  local budget = MAX_PASSED_TURNS + wanted -- how many entries may be passed over
+  local budget = MAX_PASSED_TURNS + wanted -- how many stale entries may be removed
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
     if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
   end
   if #keyless == 0 and Turns.first(band, '-'):sub(1, -52) == call('ZRANGE', key, -1, -1)[1]:sub(1, -52) then
     return oldest -- one key has every turn
+  end
+  Skipping.forget_old(key, filter)
+  -- Return the first member in this range whose job is not skipped. If it steps over any, the result may be beyond the range.
+  local function first_member(from, to)
+    local member = call('ZRANGEBYLEX', key, from, to, 'LIMIT', 0, 1)[1]
+    if member and Skipping.skips(filter, member) then member = Skipping.pass(key, filter, member) end
+    return member
   end
   -- Take the next job of a lane, which is one key's jobs, and return whether there was one.
   local function take(lane)
@@ -21,8 +28,8 @@ local function band_in_turn(band, oldest, skipped, jobs)
         keyless_at = keyless_at + 1
         id = keyless[keyless_at]
       else
-        local member = lane.head or call('ZRANGEBYLEX', key, lane.from, '(' .. lane.fair .. '\1', 'LIMIT', 0, 1)[1]
-        if not member then return false end
+        local member = lane.head or first_member(lane.from, '(' .. lane.fair .. '\1')
+        if not member or member:sub(1, -52) ~= lane.fair then return false end
         lane.head, lane.from, id = nil, '(' .. member, member:sub(-32)
         local job = jobs[id] or load(id)
         jobs[id] = job
@@ -30,9 +37,6 @@ local function band_in_turn(band, oldest, skipped, jobs)
         if not (waits and Turns.member(job[FAIR], job[DUE], id) == member) then
           call('ZREM', key, member)
           left_bands[band], id = true, nil
-        elseif skipped[job[TASK]] then
-          budget = budget - 1
-          return false
         end
       end
       if id and not taken[id] then
@@ -47,7 +51,7 @@ local function band_in_turn(band, oldest, skipped, jobs)
   local first = not last and jobs[oldest[1]][FAIR]
   local bound = last and '[' .. last .. '\1' or first and '[' .. first .. '\0'
   while #chosen < wanted and budget > 0 do
-    local head = bound and Turns.first(band, bound)
+    local head = bound and first_member(bound, '+')
     local fair = head and head:sub(1, -52) or ''
     if seen[fair] then break end
     local lane = {fair = fair, head = head, from = '[\0'}
@@ -68,7 +72,7 @@ local function band_in_turn(band, oldest, skipped, jobs)
 end
 
 -- Replace each of the first waiting jobs by the next job of its band. Returns nil if a job key was deleted. `skip` lists the
--- tasks to leave out by queue. Also returns the jobs that it has loaded, by id.
+-- tasks to leave out by queue. Also returns the jobs that it has loaded, by id. The order is wrong if `Skipping.unfinished`.
 local function in_turn(ids, skip)
   fetch(ids)
   local bands, oldest, chosen, taken, ordered, jobs = {}, {}, {}, {}, {}, {}
@@ -79,9 +83,8 @@ local function in_turn(ids, skip)
     table.insert(members_of(oldest, bands[number]), id)
   end
   for band, own in pairs(oldest) do
-    local skipped = {}
-    for _, task in ipairs(skip and skip[jobs[own[1]][QUEUE]] or {}) do skipped[task] = true end
-    chosen[band] = call('EXISTS', Turns.key(band)) == 1 and band_in_turn(band, own, skipped, jobs) or own
+    local filter = Skipping.filter(skip and skip[jobs[own[1]][QUEUE]] or {})
+    chosen[band] = call('EXISTS', Turns.key(band)) == 1 and band_in_turn(band, own, filter, jobs) or own
   end
   for number, band in ipairs(bands) do
     taken[band] = (taken[band] or 0) + 1

@@ -69,8 +69,8 @@ local function release_job(worker, id, reason, cause)
   return true
 end
 
--- Where a worker's claims resume after the jobs that they skip.
-local function cursors_key(worker) return base .. ':skipped:' .. worker end
+-- The hash of which tasks a worker skips, and when it last searched their jobs for one that it had missed.
+local function skipping_key(worker) return base .. ':skipped:' .. worker end
 
 -- Delete a worker that has no running jobs left.
 local function delete_worker(worker)
@@ -90,6 +90,6 @@ local function delete_worker(worker)
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
   call('HDEL', OFFERS, worker)
-  call('DEL', cursors_key(worker))
+  call('DEL', skipping_key(worker))
   Partitions.recheck_all()
 end
