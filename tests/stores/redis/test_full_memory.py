@@ -13,6 +13,7 @@ import pytest
 from rota import Rota, State, StoreUnavailable, current_job
 from rota._utils.wakeup import Wakeup
 from rota.admin.celery_jobs import leave_notice, notices
+from rota.execution.steps import full_store
 from rota.model import ClaimRequest
 from rota.stores.fallback import extended
 from rota.testing.contract.channel_helpers import next_result, open_channel
@@ -36,6 +37,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[RedisServer]:
 @pytest.fixture
 def app(server: RedisServer, keys: object, monkeypatch: pytest.MonkeyPatch) -> Iterator[Rota]:
     monkeypatch.setattr("rota.stores.redis.channel._SUBSCRIBE_DELAY", 0.05)
+    monkeypatch.setattr(full_store, "_IN_SLOT_SECONDS", 0)
     server.set(maxmemory=0)
     scheme = "redis+cluster" if server.info("cluster")["cluster_enabled"] else "redis"
     with Rota(server.url().replace("redis", scheme, 1)) as app:
@@ -132,6 +134,26 @@ def test_a_gather_frees_its_slot_until_its_jobs_fit(
     with working(app):
         assert job.wait(PATIENCE).result() == list(range(count))
     assert sorted(calls) == list(range(-2, count))
+
+
+def test_a_gather_outlasts_a_brief_refusal_in_its_slot(app: Rota, server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(full_store, "_IN_SLOT_SECONDS", PATIENCE)
+    child = app.task(name="child", keep_result=True)(lambda: 1)
+    parent = app.task(name="parent")(lambda: current_job().gather("children", child, [()]))
+    parent.enqueue()
+    server.set(maxmemory=1)
+    with ThreadPoolExecutor() as pool:
+        first_run = pool.submit(app.run_one)
+        eventually(lambda: parent.client in full_store._refusals)
+        server.set(maxmemory=0)
+        first_run.result()
+    assert (len(app.jobs(task="child")), parent.client in full_store._refusals) == (1, False)
+
+
+def test_the_delay_of_a_gather_grows_with_the_time_for_which_the_store_has_been_full() -> None:
+    with Rota("memory://") as client:
+        delays = [full_store.note_refusal(client, now) for now in (0, 4, 8, 100, 200, 300, 1000)]
+    assert delays == [None, None, 2, 25, 50, 60, None]
 
 
 @pytest.mark.parametrize("joiner", ["gather", "group", "race"])

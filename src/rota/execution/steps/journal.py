@@ -12,10 +12,11 @@ from typing import NamedTuple
 
 import msgspec
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, monotonic
 from rota.codec.steps.errors import TYPES
 from rota.errors import StoreError, StoreUnavailable
 from rota.execution.dependencies import suspended_if_unavailable
+from rota.execution.steps.full_store import note_refusal, note_success
 from rota.execution.steps.run import Run
 from rota.model import Link, NewJob
 from rota.model.control import Suspend
@@ -31,8 +32,6 @@ log = logging.getLogger("rota")
 
 _PROGRESS = ("", SIGNAL, GATHER, *TYPES)
 """The tags of the links that count as a job's progress."""
-_MAX_DOUBLINGS = 8
-"""How often the wait for a full store doubles, from one second."""
 
 
 class Entry(NamedTuple):
@@ -224,18 +223,23 @@ class Journal:
                 # A job that runs at most once cannot be suspended for an outage, so it waits.
                 if not (error._out_of_memory and entry.children) or run.attempt.task.at_most_once:
                     raise
-                self._drop_gather(entry.name, error)
+                if (delay := note_refusal(run.client, monotonic())) is None:
+                    raise
+                self._drop_gather(entry.name, error, delay)
                 return True
 
         run.persist(write)
-        if split_name(entry.name)[1] in _PROGRESS and entry.name in self.saved:
+        if entry.name not in self.saved:  # its gather was dropped
+            return
+        if entry.children:
+            note_success(run.client)
+        if split_name(entry.name)[1] in _PROGRESS:
             self._count_progress()
 
-    def _drop_gather(self, name: str, error: StoreUnavailable) -> None:
+    def _drop_gather(self, name: str, error: StoreUnavailable, delay: float) -> None:
         """Leave a gather to the next run. Waiting would hold up the later entries, and the jobs that can free memory."""
         run = self._run
-        wait = SECOND * 2 ** min(run.job.claim, _MAX_DOUBLINGS)  # the record of each run takes memory too
-        suspend = Suspend(wait, f"the store is unavailable: {error}")
+        suspend = Suspend(int(delay * SECOND), f"the store is unavailable: {error}")
         suspend.__cause__ = error
         with run.lock:
             del self.saved[name]
