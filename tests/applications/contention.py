@@ -9,13 +9,18 @@ import random
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import count
 from math import inf as NEVER
 from typing import Any, NamedTuple
 
+import pytest
+
 from applications.plans import Options, Plan
 from applications.promises import START, seconds
 from rota import Limit, Rota
+from rota.execution import inline
+from rota.model import ClaimRequest, Rotation
 from rota.testing import Clock
 
 TASKS, QUEUES = ("a", "b", "c"), ("default", "q")
@@ -48,7 +53,8 @@ def draw_contention(seed: int) -> Plan:
     for _ in range(rng.randint(2, 3)):
         verbs += ["occupy"] * rng.randint(0, 2)
         verbs += rng.sample(["enqueue", "pause", "drain", rng.choice(["pause", "cancel", "drain"])], 4)
-    return [("deploy", {"specs": specs}), *map(action, [*verbs, "drain"])]
+    release = {"specs": specs, "turns": fair > 0} | sometimes(weight=[1, 3])
+    return [("deploy", release), *map(action, [*verbs, "drain"])]
 
 
 class Waiting(NamedTuple):
@@ -79,7 +85,7 @@ class Contention:
 
     def play(self) -> tuple[str, str] | None:
         """Return the first promise that the plan breaks, with details."""
-        with self.app:
+        with self.app, pytest.MonkeyPatch.context() as self.patch:
             self._act(len(self.plan))
             for name in self.paused:
                 self.pause(name, 0)
@@ -129,7 +135,11 @@ class Contention:
             fair=_tenant if fair else None,
         )
 
-    def deploy(self, specs: dict[str, Options]) -> None:
+    def deploy(self, specs: dict[str, Options], turns: bool = False, weight: int = 0) -> None:
+        """A drain ignores fairness keys and weights. With `turns`, its claims take turns as a worker's do."""
+        if turns:
+            rotation = Rotation(by_key=True, weights={"q": weight} if weight else {})
+            self.patch.setattr(inline, "ClaimRequest", partial(ClaimRequest, rotation=rotation))
         self.specs = specs
         self.tasks = {name: self._declare(name, **spec) for name, spec in specs.items()}
 

@@ -339,15 +339,17 @@ def _claim_next(config: InlineConfig, worker: str) -> tuple[Claimed, Permits] | 
     if ALL_QUEUES in paused:
         return None
 
-    def request(names: tuple[str, ...]) -> ClaimRequest:
-        return ClaimRequest(
-            worker, names, 1, 1, skip_tasks=dict.fromkeys(names, tasks) if (tasks := paused_tasks(paused)) else {}
-        )
+    tasks = paused_tasks(paused)
+
+    def request(names: tuple[str, ...], size: int = 1) -> ClaimRequest:
+        # A request without queues still requeues held jobs, and must not spend a limit's capacity on paused ones.
+        skip = dict.fromkeys(names or [ALL_QUEUES], tasks) if tasks else {}
+        return ClaimRequest(worker, names, size, size, skip_tasks=skip)
 
     if config.limits is not None and config.queues is None:
         # Queue the held jobs that their limits now admit, before listing the queues.
         for _ in range(_BATCH_SIZE):
-            if not config.store.admit(ClaimRequest(worker, (), 0), config.limits, config.clocks.due()).more:
+            if not config.store.admit(request((), 0), config.limits, config.clocks.due()).more:
                 break
     names = tuple(name for name in (config.store.queues() if config.queues is None else config.queues) if name not in paused)
     claim = _claim_due(config, request(names)) if names or config.limits else None

@@ -194,7 +194,8 @@ if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_a
 partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
 local function build_reply(due, jobs)
   local next_in = #jobs == 0 and Limits.until_available(names) or nil
-  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, Skipping.unfinished and #jobs == 0)
+  local unfinished = Skipping.unfinished and #jobs == 0
+  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, unfinished)
 end
 
 while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED and not must_repeat() do
