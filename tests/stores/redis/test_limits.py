@@ -155,7 +155,9 @@ def test_a_job_that_joins_skipped_ones_is_claimed_at_once(store: Store, keys: Re
     keys.config_resetstat()
     assert ids(store.claim(request, NOW)) == [middle.id]
     assert replaces or keys.info("stats")["keyspace_hits"] < MANY // 2
-    assert {keys.ttl(key) > 0 for key in keys.keys("*:spans:*")} == {True}
+    assert keys.keys("*:spans*")
+    store.prune({}, 10, now=NOW + 60 * MINUTE)
+    assert not keys.keys("*:spans*")
 
 
 @pytest.mark.parametrize("timed", [False, True])

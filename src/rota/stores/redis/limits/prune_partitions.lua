@@ -1,6 +1,6 @@
 -- flags: none
 -- Delete up to `limit` expired, unused partitions: [now, limit]. Returns how many were examined. A recheck time later than any
--- claim would set means that the clock was set back, so it is reset to now. Also prunes schedules, which saves a call.
+-- claim would set means that the clock was set back, so it is reset to now. Also prunes schedules and spans, to save calls.
 
 local RETRY_AFTER = 3600000000 -- a partition that is still in use is examined again after this long
 
@@ -18,4 +18,5 @@ for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   end
 end
 prune_schedules()
+Skipping.prune(input[2])
 return done(pack(#partitions))

@@ -10,7 +10,9 @@
 local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8 -- the steps of one script, and the steps that are worth a span
 local FIRST_LEVEL_STEP, LEVEL_FACTOR = 16, 4 -- the mean length of the shortest spans, and its growth with each level
 local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000 -- microseconds between rescans: at least, and for each job
-local SPANS_TIMEOUT = 600 -- seconds after which unused spans expire
+local SPANS_TIMEOUT = 600000000 -- unused spans are pruned after this long
+
+local SPANS_IN_USE = base .. ':spans' -- the keys of the spans, by their last use
 
 -- `unfinished` is set when the script has used up its steps. The next script continues where it stopped.
 local Skipping = {steps = 0, unfinished = false}
@@ -54,7 +56,15 @@ function Skipping.forget_old(key, filter)
   if not next(filter.tasks) then return end
   local spans = Skipping.spans_key(key, filter)
   local since = call('HGET', spans, 'since')
-  if since and math.abs(now - since) > math.max(REMEMBER_FOR, RESCAN_FACTOR * call('ZCARD', key)) then call('UNLINK', spans) end
+  if since and math.abs(now - since) > math.max(REMEMBER_FOR, RESCAN_FACTOR * call('ZCARD', key)) then call('DEL', spans) end
+end
+
+-- Delete the unused spans of up to `limit` sorted sets.
+function Skipping.prune(limit)
+  for _, spans in ipairs(call('ZRANGEBYSCORE', SPANS_IN_USE, '-inf', exclusive_bound(now - SPANS_TIMEOUT), 'LIMIT', 0, limit)) do
+    call('DEL', spans)
+    call('ZREM', SPANS_IN_USE, spans)
+  end
 end
 
 -- Return the number of levels at which a member ends one span and begins the next.
@@ -73,7 +83,7 @@ function Skipping.pass(key, filter, first)
   local spans = Skipping.spans_key(key, filter)
   local function remember(level, from, to)
     call('HSET', spans, level .. ':' .. from.member, cmsgpack.pack(to.member, to.rank - from.rank))
-    call('HSETNX', spans, 'since', now)
+    if call('HEXISTS', spans, 'since') == 0 then call('HSET', spans, 'since', now) end
   end
   local function end_of_span(level, from)
     local span = call('HGET', spans, level .. ':' .. from.member)
@@ -112,10 +122,10 @@ function Skipping.pass(key, filter, first)
   Skipping.steps = Skipping.steps + steps
   if steps >= MIN_REMEMBERED then
     -- Other workers may take the skipped jobs, which leaves their spans behind.
-    if call('HLEN', spans) > LEVEL_FACTOR * call('ZCARD', key) then call('UNLINK', spans) end
+    if call('HLEN', spans) > LEVEL_FACTOR * call('ZCARD', key) then call('DEL', spans) end
     remember(0, start, last)
   end
-  call('EXPIRE', spans, SPANS_TIMEOUT)
+  if call('EXISTS', spans) == 1 then call('ZADD', SPANS_IN_USE, now, spans) end
   return entry.member, entry.rank
 end
 
@@ -190,7 +200,7 @@ function Skipping.peek(worker, queues, limit, skip)
   if Skipping.unfinished then
     if rescanned_at then call('HSET', own, 'rescanned_at', now) end
   elseif #doubtful > 0 and (not rescanned_at or math.abs(now - rescanned_at) > REMEMBER_FOR) then
-    for _, spans in ipairs(doubtful) do call('UNLINK', spans) end
+    for _, spans in ipairs(doubtful) do call('DEL', spans) end
     found, doubtful = Skipping.scan_queues(queues, limit, filters)
     if #doubtful > 0 then call('HSET', own, 'rescanned_at', now) end
   end
