@@ -100,7 +100,7 @@ def test_a_drain_leaves_no_job_that_can_start(store_url: str, seeds: range) -> N
 
 
 @pytest.mark.all_stores
-@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=0, full=20))
+@pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=0, full=40))
 def test_a_drain_leaves_no_job_that_can_start_with_tiny_sizes(store_url: str, seeds: range) -> None:
     with tiny_sizes("counts"):
         check_contention(seeds, store_url)

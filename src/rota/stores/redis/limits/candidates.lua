@@ -12,7 +12,7 @@
 -- Returns nil if the worker is not registered, and the current overrides, with no changes, if they differ. Otherwise returns
 -- nil and: the number of passes; whether jobs of other queues were requeued; 0 if partitions are still due, or else, if there
 -- are no jobs, the time until a partition has capacity; whether the due partitions must be rechecked before jobs are returned;
--- the jobs as [id, task, args, queue, priority]; and whether another call must first step over more skipped jobs.
+-- the jobs as [id, task, args, queue, priority]; and whether more may wait behind skipped jobs.
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 local max_bytes = input[12] > 0 and input[12] or math.huge
@@ -194,8 +194,7 @@ if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_a
 partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
 local function build_reply(due, jobs)
   local next_in = #jobs == 0 and Limits.until_available(names) or nil
-  local unfinished = Skipping.unfinished and #jobs == 0
-  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, unfinished)
+  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, Skipping.unfinished)
 end
 
 while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED and not must_repeat() do

@@ -58,7 +58,7 @@ class Candidates(Struct, array_like=True, frozen=True):
     jobs: list[Found]
     """The jobs in claim order. With weights, that holds only within a queue."""
     unfinished: bool
-    """Whether another call must step over more skipped jobs before candidates are returned."""
+    """Whether more candidates may wait behind skipped jobs, which the next call steps over."""
 
 
 class Admission(Struct, array_like=True, frozen=True):
@@ -172,7 +172,7 @@ class Admitter:
             return True
         claims.other_queues |= found.other_queues
         claims.next_in = found.next_in
-        if found.unfinished:
+        if found.unfinished and not found.jobs:
             claims.unfinished += 1
             return True
         claims.rechecks += found.rechecks
@@ -196,7 +196,7 @@ class Admitter:
             claims.next_in = 0
         admitted = len(decided.claimed)
         full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
-        all_seen = len(found.jobs) < batch and not request.may_be_cut(job.args for job in found.jobs)
+        all_seen = len(found.jobs) < batch and not found.unfinished and not request.may_be_cut(job.args for job in found.jobs)
         if (full or decided.examined < decided.still_queued or all_seen) and not (decided.diverted and claims.may_recheck):
             return claims.stop(claims.next_in)
         return not request.may_be_cut(job.args for job in claims.jobs)
