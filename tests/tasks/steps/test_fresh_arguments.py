@@ -120,6 +120,40 @@ def test_eager_mode_makes_new_arguments_and_skips_the_saved_steps():
         assert (restock.enqueue().result(), charges) == ([1, 2], [1])
 
 
+def test_eager_mode_replays_a_task_that_runs_at_most_once_for_a_delayed_retry():
+    with Rota("memory://", eager=True) as app:
+
+        @app.task(keep_result=True, at_most_once=True)
+        def restock() -> list[int]:
+            return current_job().using(max_attempts=2, retry="1h").step("load", load, iter([1, 2]))
+
+        assert restock.enqueue().result() == [1, 2]
+
+
+class Pager:
+    def __init__(self):
+        self.offset = 0
+        self.seen = []
+
+    def skip(self) -> list[int]:
+        rows, self.offset = [1, 2][self.offset :], 2
+        return load(rows)
+
+    def collect(self) -> list[int]:
+        self.seen.extend([1, 2])
+        return load(self.seen)
+
+
+@pytest.mark.parametrize("method", ["skip", "collect"])
+def test_an_inner_step_does_not_get_an_object_that_its_failed_call_has_changed(app, method):
+    def restock() -> list[int]:
+        return current_job().using(retry=0).step("load", getattr(Pager(), method))
+
+    job = app.task(lambda: current_job().step("restock", restock), name="order", keep_result=True).enqueue()
+    app.drain()
+    assert job.result() == [1, 2]
+
+
 @pytest.mark.parametrize("delay", [0, 0.01])
 def test_the_replay_waits_for_a_running_step_of_another_branch(app, delay):
     charges = []

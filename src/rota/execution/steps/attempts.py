@@ -2,7 +2,7 @@
 
 To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
 A failed call may have consumed its arguments, so the task runs again and makes new ones, unless they are known to be fresh.
-Where a replay does harm of its own, it takes evidence that they were used.
+Where a replay does harm of its own, it takes evidence that they were used or changed.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ class StepAttempts:
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
             call.has_attempts = True
-            inputs.note_lengths()
+            inputs.note_state()
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
                 run.fail(error)
 
@@ -199,7 +199,7 @@ class StepAttempts:
         if resources.own.shared:
             return False
         if avoids_replay:
-            return not self._inputs.are_used()
+            return self._inputs.seem_untouched()
         return self._inputs.are_fresh()
 
     def _is_alone(self) -> bool:
@@ -271,8 +271,7 @@ class StepAttempts:
             delay = next_delay(error, number, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
         except Exception:
             log.exception("the retry policy of the step %r of job %s failed, so the step is not retried", step, job.id)
-        is_immediate = delay == 0 or (delay is not None and self._run.client.app.eager)
-        if is_immediate and self._run.attempt.task.at_most_once and self._inputs.are_used():
+        if delay == 0 and self._run.attempt.task.at_most_once and self._inputs.are_used():
             delay = None
             self._journal.warn(
                 f"the step {step!r} is not retried, because its call has changed an argument or had an iterator, and a task "

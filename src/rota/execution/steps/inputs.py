@@ -38,11 +38,13 @@ class StepInputs:
         self._kwargs = kwargs
         self.arguments = StepArguments(function, args, kwargs)
         """The arguments, with their digest from before the function could change them."""
+        self._reached: list[Any] = []
         self._lengths: list[tuple[Sized, int]] = []
 
-    def note_lengths(self) -> None:
-        """Remember the lengths of the containers that the function can reach. Call this before the function."""
-        self._lengths = [(each, len(each)) for each in self._reachable() if type(each) in _CONTAINERS]
+    def note_state(self) -> None:
+        """Remember the objects that the function can reach, and the lengths of containers. Call this before the function."""
+        self._reached = list(self._reachable())
+        self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
@@ -68,6 +70,15 @@ class StepInputs:
         if self._have_changed() or any(len(container) < length for container, length in self._lengths):
             return True
         return any(map(_is_consumable, self._reachable()))
+
+    def seem_untouched(self) -> bool:
+        """Return whether they are not used, no container has grown, and no variable or attribute has another value.
+
+        Such a value may be a position, as the offset of a pager is.
+        """
+        if self.are_used() or any(len(container) != length for container, length in self._lengths):
+            return False
+        return list(map(id, self._reachable())) == list(map(id, self._reached))
 
     def _reachable(self) -> Iterator[Any]:
         """Yield the function, its objects and its defaults, and their members and attributes."""
