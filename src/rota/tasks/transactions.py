@@ -12,6 +12,7 @@ from typing import Any, Protocol
 from weakref import WeakValueDictionary
 
 from rota._utils.clock import monotonic
+from rota._utils.loops import running_loop
 from rota._utils.threads import call_blocking
 from rota.codec import kind_and_message
 from rota.errors import ConfigError, ResourceError, RotaError, StoreError, StoreUnavailable
@@ -24,10 +25,12 @@ from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
 from rota.stores.transactions.deferred import Deferred
+from rota.stores.transactions.disconnect import is_from
 from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, session_of, set_marker
 from rota.stores.transactions.turns import Turn
 from rota.stores.transactions.unsupported import watch_unsupported
 from rota.tasks.resources.abort import Abort
+from rota.tasks.resources.kept import is_kept_for_all
 from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
@@ -41,11 +44,16 @@ The time is long because a retry of the sending job would repeat the transaction
 _MAX_REJECTIONS = 8
 """How often a call is tried that the store rejects for an unknown reason. That takes about five seconds."""
 _READ_ONLY = "25006"
+_KEPT_CONNECTION_WAIT = 5.0
+"""Seconds that a transaction waits for a resource's connection, which is longer than an abort takes."""
+_POLL_INTERVAL = 0.01
 
 _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
 """Marks the context that ends a transaction and then runs the hooks. The work's other threads and tasks have older copies."""
 _by_connection: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
 """The open transactions, by the `id` of their connection."""
+_last_interrupted: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
+"""By the `id` of the declaration."""
 
 
 class App(Protocol):
@@ -109,6 +117,8 @@ class OpenTransaction:
         """Run the function up to its `yield`, and find out whether the store can join the transaction."""
         self._may_await = may_await
         try:
+            if (interrupted := _last_interrupted.get(id(self._declared))) is not None:
+                await self._wait_for_kept_connection(interrupted)
             if self._takes_turns():
                 await self._turn.wait(blocking=not may_await)
             if (guard := self._work.guard) is not None:
@@ -133,6 +143,7 @@ class OpenTransaction:
     def interrupt(self) -> None:
         """Abort the transaction unless it ends soon. Any thread may call this."""
         if self._abort is not None:
+            _last_interrupted[id(self._declared)] = self
             self._abort.request()
 
     def is_used_late(self) -> bool:
@@ -186,6 +197,28 @@ class OpenTransaction:
         if not self.joins or self._connection is None or self._store is None:
             return False
         return await self._connection.execute(self._store, keeps_snapshot_steps())
+
+    async def _wait_for_kept_connection(self, interrupted: OpenTransaction) -> None:
+        """Do not call the function while it would get the connection of interrupted work.
+
+        The job would fail, or with psycopg2 commit that work's writes.
+        """
+        if not (is_kept_for_all(interrupted.value) and is_from(interrupted.value, "psycopg", "psycopg2", "asyncpg")):
+            return
+        would_block_loop = not self._may_await and running_loop() is not None
+        give_up_at = monotonic() + _KEPT_CONNECTION_WAIT
+        while interrupted.value is not None:
+            if would_block_loop or monotonic() >= give_up_at:
+                raise ResourceError(
+                    f"{self.name} cannot begin, because job {interrupted._work.attempt.job.id} was interrupted and still has "
+                    "the connection that a resource keeps: keep a pool in the resource instead"
+                )
+            if self._may_await:
+                from asyncio import sleep
+
+                await sleep(_POLL_INTERVAL)
+            else:
+                time.sleep(_POLL_INTERVAL)  # noqa: ASYNC251  # no event loop runs in this thread
 
     def _takes_turns(self) -> bool:
         """Return whether the transaction must wait for the other transactions of this process.

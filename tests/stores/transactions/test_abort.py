@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from functools import partial
 from types import SimpleNamespace
 
@@ -12,13 +12,14 @@ import asyncpg
 import psycopg
 import pytest
 from django.db.transaction import atomic
-from psycopg_pool import ConnectionPool
+from psycopg_pool import ConnectionPool, PoolTimeout
 from sqlalchemy import text
 from sqlalchemy.orm import Session
 
 from rota import Rota, current_job
 from rota.execution.attempt import CANCELLED
 from rota.stores.transactions import cancel, disconnect
+from rota.tasks import transactions
 from rota.tasks.current_job import attempt_of
 from rota.tasks.resources import abort
 from stores.transactions.conftest import Shop
@@ -35,7 +36,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def no_grace(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(abort, "_GRACE", 0)
-    monkeypatch.setattr(cancel, "_TIMEOUT", int(PATIENCE))
+    monkeypatch.setattr(cancel, "TIMEOUT", int(PATIENCE))
 
 
 @pytest.fixture
@@ -55,7 +56,7 @@ def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, ol
 
 
 def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) -> None:
-    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    monkeypatch.setattr(cancel, "TIMEOUT", 0.05)
     with FaultProxy.before(postgres_shop.url) as proxy, closing(psycopg.connect(proxy.url)) as connection:
         proxy.silence()
         connection.pgconn.send_query(b"select 1")
@@ -65,7 +66,7 @@ def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) 
 
 def test_an_old_libpq_sends_no_cancel_to_a_pooler_whose_server_is_silent(postgres_shop: Shop, old_libpq, monkeypatch, caplog):
     """The proxy needs the GIL, so a blocking cancel would never return."""
-    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    monkeypatch.setattr(cancel, "TIMEOUT", 0.05)
     app = postgres_shop.app
 
     def only_log_in(link: Link) -> None:
@@ -142,7 +143,7 @@ def test_the_connection_of_a_resource_loses_its_locks_and_serves_the_next_job(po
 
 
 def test_the_connection_of_a_resource_is_dropped_if_stuck_work_blocks_the_rollback(postgres_shop: Shop, monkeypatch) -> None:
-    monkeypatch.setattr(cancel, "_TIMEOUT", 0.05)
+    monkeypatch.setattr(cancel, "TIMEOUT", 0.05)
     shop, app, seen = postgres_shop, postgres_shop.app, []
 
     @app.resource
@@ -262,11 +263,16 @@ def test_sqlalchemys_pool_replaces_a_dropped_connection(postgres_shop: Shop, cap
         assert engine.pool.checkedout() == 0
 
 
-def test_the_psycopg_pool_of_a_resource_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:
-    pool = ConnectionPool(postgres_shop.url, min_size=1, open=False)
-    postgres_shop.app.resource(lambda: pool)
+def test_a_psycopg_pool_replaces_a_dropped_connection_only_once(postgres_shop: Shop, caplog) -> None:
+    pool = ConnectionPool(postgres_shop.url, min_size=1, num_workers=1, open=False)
+    postgres_shop.app.resource(lambda: nullcontext(pool))
     write = psycopg.Connection.execute
-    check_the_pool_is_free_while_work_is_stuck(postgres_shop, pool.connection, write, partial(write_through, pool), caplog)
+    with pool:
+        check_the_pool_is_free_while_work_is_stuck(postgres_shop, pool.connection, write, partial(write_through, pool), caplog)
+        eventually(lambda: pool.get_stats()["connections_num"] == 3 and pool.get_stats()["pool_available"])
+        write_through(pool, "select 1")
+        with pool.connection(PATIENCE), pytest.raises(PoolTimeout):
+            pool.getconn(0.2)
 
 
 def test_djangos_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:
@@ -285,3 +291,65 @@ def test_djangos_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog)
             check_the_pool_is_free_while_work_is_stuck(postgres_shop, db, write, write_through_pool, caplog)
         finally:
             connection.close_pool()
+
+
+def test_a_job_waits_a_while_for_a_kept_connection_that_stuck_work_still_has(postgres_shop: Shop, monkeypatch, caplog):
+    monkeypatch.setattr(transactions, "_KEPT_CONNECTION_WAIT", 0.02)
+    shop, app, reply = postgres_shop, postgres_shop.app, threading.Event()
+    connection = psycopg.connect(shop.url, autocommit=True)
+    app.resource(lambda: nullcontext(SimpleNamespace(connection=connection)))
+
+    @app.transaction
+    def db():
+        with connection.transaction():
+            yield connection
+
+    @app.task(max_attempts=1)
+    def pay(number: int) -> None:
+        db.get().execute(shop.order(number))
+        if number == 1:
+            interrupt()
+            reply.wait(PATIENCE)
+            db.get().execute(shop.order(4))
+
+    with connection, app.beside(concurrency=2):
+        pay.enqueue(1)
+        eventually(lambda: "is rolled back" in caplog.text)
+        early = pay.enqueue(2)
+        eventually(lambda: early.refresh().status == "failed")
+        monkeypatch.setattr(transactions, "_KEPT_CONNECTION_WAIT", PATIENCE)
+        monkeypatch.setattr(transactions, "time", SimpleNamespace(sleep=lambda _: reply.set()))
+        pay.enqueue(3).wait(PATIENCE)
+    assert rows(shop) == [3]
+    assert "keep a pool" in early.reason
+
+
+def test_the_asyncpg_connection_of_a_resource_is_dropped_if_the_server_is_silent(postgres_shop: Shop, monkeypatch) -> None:
+    monkeypatch.setattr(cancel, "TIMEOUT", 0.05)
+    app, seen = postgres_shop.app, []
+
+    @app.resource
+    async def kept():
+        connection = await asyncpg.connect(proxy.url.partition("?")[0])
+        yield connection
+        connection.terminate()
+
+    @app.transaction
+    async def db():
+        async with kept.get().transaction():
+            yield kept.get()
+
+    @app.task(max_attempts=1)
+    async def pay() -> None:
+        connection = await db.aget()
+        proxy.silence()
+        await ignore_cancellation()
+        try:
+            seen.append(await asyncio.to_thread(eventually, connection.is_closed))
+        finally:
+            connection.terminate()
+
+    with FaultProxy.before(postgres_shop.url) as proxy:
+        pay.enqueue()
+        app.run_one()
+    assert seen == [True]

@@ -15,7 +15,7 @@ from functools import partial
 from time import monotonic
 from typing import Any
 
-_TIMEOUT = 2
+TIMEOUT = 2
 """Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
 ACTIVE = 1
 """libpq's transaction status during a query."""
@@ -63,7 +63,7 @@ def shut_down(duplicate: socket.socket) -> None:
 def dropped_if_late(connection: Any) -> Iterator[None]:
     """Shut the connection's socket down unless the block ends in time."""
     with socket_of(connection) as duplicate:
-        timer = threading.Timer(_TIMEOUT, shut_down, [duplicate])
+        timer = threading.Timer(TIMEOUT, shut_down, [duplicate])
         timer.start()
         try:
             yield
@@ -80,7 +80,7 @@ def _cancel_by_polling(psycopg: Any, connection: Any) -> bool:
     """Use the non-blocking cancel of libpq 17. `cancel_safe` would need an event loop for an async connection."""
     statuses = psycopg.pq.PollingStatus
     events = {statuses.READING: selectors.EVENT_READ, statuses.WRITING: selectors.EVENT_WRITE}
-    give_up_at = monotonic() + _TIMEOUT
+    give_up_at = monotonic() + TIMEOUT
     request = connection.pgconn.cancel_conn()
     try:
         request.start()
@@ -108,6 +108,6 @@ def _login_of(connection: Any) -> dict[str, Any]:
 
 def _probe(driver: Any, parameters: dict[str, Any]) -> None:
     """Raise unless the server runs a query in time. A login is no proof, because a pooler completes that by itself."""
-    with closing(driver.connect(**parameters | {"connect_timeout": _TIMEOUT})) as probe, dropped_if_late(probe):
+    with closing(driver.connect(**parameters | {"connect_timeout": TIMEOUT})) as probe, dropped_if_late(probe):
         probe.autocommit = True
         probe.cursor().execute("select 1")

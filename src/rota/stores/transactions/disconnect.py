@@ -9,11 +9,13 @@ from __future__ import annotations
 import logging
 import sqlite3
 import sys
+import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
+from rota.stores.transactions import cancel
 from rota.stores.transactions.cancel import ACTIVE, cancel_query, dropped_if_late, shut_down, socket_of
 
 if TYPE_CHECKING:
@@ -24,6 +26,8 @@ log = logging.getLogger("rota")
 _ROLL_BACK_AND_FAIL = "rollback and chain; do $$ begin raise 'Rota has interrupted this transaction'; end $$"
 _ROLLED_BACK = ("P0001", "25P01")
 """The SQLSTATEs of that `raise`, and of that rollback if no transaction is open."""
+_POLL_INTERVAL = 0.01
+_resizing = threading.Lock()
 
 
 def is_from(value: object, *packages: str) -> bool:
@@ -68,29 +72,36 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
             with dropped_if_late(connection):  # work that is inside `copy()` or `stream()` holds the driver's lock
                 _call(connection.cursor().execute, _ROLL_BACK_AND_FAIL, loop)
         else:
-            _call(connection.execute, _ROLL_BACK_AND_FAIL, loop)
+            _call(_roll_back_asyncpg, connection, loop)
     except Exception as error:
         state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
         if state not in _ROLLED_BACK:
             raise
 
 
-def wait_until_closed(connection: Any, loop: AbstractEventLoop | None = None) -> bool:
+def wait_until_closed(connection: Any) -> bool:
     """Wait until the work's query has left a dropped psycopg connection, and return whether a pool would discard it."""
     with suppress(Exception):
-        _call(connection.execute, "", loop)
+        connection.execute("")
     return bool(connection.closed)
 
 
-def return_to_pool(connection: Any, candidates: list[Any], loop: AbstractEventLoop | None) -> None:
-    """Let the psycopg pool among `candidates` replace a dropped connection. A connection has no public link to its pool."""
-    module = sys.modules.get("psycopg_pool")
-    if module is None or not is_from(connection, "psycopg"):
+def enlarge_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStack) -> None:
+    """Let the psycopg pool of a dropped connection open one more, until `undo` closes.
+
+    `putconn` would not do: the work returns the connection too, and the pool would replace it twice.
+    """
+    pool: Any = getattr(connection, "_pool", None)
+    if not is_from(pool, "psycopg_pool") or not pool.max_size:
         return
-    for pool in candidates:
-        if issubclass(type(pool), (module.ConnectionPool, module.AsyncConnectionPool)) and wait_until_closed(connection, loop):
-            with suppress(ValueError):  # the connection is not from this pool
-                _call(pool.putconn, connection, loop)
+    if not iscoroutinefunction(pool.resize):
+        _resize(pool, 1)
+        undo.callback(_resize, pool, -1)
+    elif loop is not None:
+        from asyncio import run_coroutine_threadsafe
+
+        run_coroutine_threadsafe(_aresize(pool, 1), loop)
+        undo.callback(lambda: run_coroutine_threadsafe(_aresize(pool, -1), loop))
 
 
 def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[], bool]) -> None:
@@ -107,6 +118,35 @@ def _cancel(connection: Any) -> None:
     """Cancel the running query, during which Postgres does not notice that its client is gone."""
     if not cancel_query(connection):
         log.warning("an interrupted query could not be cancelled, so its transaction keeps its locks until the query ends")
+
+
+def _resize(pool: Any, change: int) -> None:
+    with _resizing:
+        pool.resize(pool.min_size, pool.max_size + change)
+    if change > 0 and pool.get_stats().get("requests_waiting"):
+        with suppress(Exception):  # only a new request makes the pool grow, and it may time out
+            pool.putconn(pool.getconn(_POLL_INTERVAL))
+
+
+async def _aresize(pool: Any, change: int) -> None:
+    await pool.resize(pool.min_size, pool.max_size + change)
+    if change > 0 and pool.get_stats().get("requests_waiting"):
+        with suppress(Exception):
+            await pool.putconn(await pool.getconn(_POLL_INTERVAL))
+
+
+async def _roll_back_asyncpg(connection: Any) -> None:
+    """Drop the connection if the server is silent, or if the work's own query does not end in time."""
+    from asyncio import sleep, timeout
+
+    try:
+        async with timeout(cancel.TIMEOUT):
+            while not connection.is_closed():
+                with suppress(sys.modules["asyncpg"].InterfaceError):  # another operation is in progress
+                    await connection.execute(_ROLL_BACK_AND_FAIL)
+                await sleep(_POLL_INTERVAL)
+    except TimeoutError:
+        connection.terminate()
 
 
 def _notice_disconnect(connection: Any) -> None:

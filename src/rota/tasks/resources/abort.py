@@ -11,7 +11,7 @@ from rota._utils.loops import running_loop
 from rota.errors import ResourceError
 from rota.model import Claimed
 from rota.stores.transactions.adapter import Watch
-from rota.stores.transactions.disconnect import return_to_pool, roll_back
+from rota.stores.transactions.disconnect import enlarge_pool, roll_back
 from rota.tasks.resources.kept import kept_for_process, kept_for_thread
 
 log = logging.getLogger("rota")
@@ -84,7 +84,7 @@ class Abort:
             roll_back(connection, self._loop)
             log.warning("job %s (%s) was interrupted, so %s is rolled back", self._job.id, self._job.task, self._name)
         elif watch.abort(self._refuse, self._undo):
-            return_to_pool(connection, kept, self._loop)
+            enlarge_pool(connection, self._loop, self._undo)
             log.warning("job %s (%s) was interrupted, so %s is disconnected", self._job.id, self._job.task, self._name)
         else:
             self._log_blocked()

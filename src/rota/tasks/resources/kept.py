@@ -34,29 +34,33 @@ def kept_for_process() -> list[object]:
     kept: list[object] = []
     for value in _values():
         kept.append(value)
-        kept.extend(_members(value))
+        if issubclass(type(value), dict):
+            kept.extend(dict.values(value))
+        elif issubclass(type(value), list | tuple):
+            kept.extend(value)
+        kept.extend(_attributes(value))
     return kept
 
 
-def _values() -> list[object]:
-    values: list[object] = []
+def is_kept_for_all(connection: object) -> bool:
+    """Return whether a resource gives this connection to every job. An item of a collection may be one of many."""
+    return any(each is connection for value in _values() for each in (value, *_attributes(value)))
+
+
+def _values() -> list[Any]:
+    values: list[Any] = []
     for reference in list(_environments):
         if (environment := reference()) is not None:
             values.extend(environment.values.values())
     return values
 
 
-def _members(value: Any) -> list[object]:
+def _attributes(value: Any) -> list[object]:
     """This avoids `isinstance` and `getattr`, which would evaluate a lazy proxy."""
-    kind = type(value)
-    if issubclass(kind, dict):
-        return list(dict.values(value))
-    if issubclass(kind, list | tuple):
-        return list(value)
     members: list[object] = []
     with suppress(AttributeError):
         members.extend(object.__getattribute__(value, "__dict__").values())
-    for name in getattr(kind, "__slots__", ()):
+    for name in getattr(type(value), "__slots__", ()):
         with suppress(AttributeError):
             members.append(object.__getattribute__(value, name))
     return members
