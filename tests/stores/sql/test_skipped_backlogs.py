@@ -109,3 +109,17 @@ def test_a_released_job_has_its_turn_among_older_and_skipped_jobs(store_url: str
         put(store, *(job("post", fair="c") for _ in range(300)))
         request = ClaimRequest(worker, ("default",), 1, 1, skip_tasks={"default": ("post",)}, rotation=Rotation(by_key=True))
         assert "".join(str(run_next(store, request, SHARED).fair) for _ in range(8)) == "abababab"
+
+
+def test_sqlite_takes_few_steps_for_the_first_claim_of_a_worker(tmp_path) -> None:
+    """Each `run_one` is a new worker."""
+    with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
+        prepare(store, held=False, keyed=False)
+        request = ClaimRequest(join_worker(store), ("default",), 1, 1, skip_tasks={"default": ("post",)})
+        steps: list[None] = []
+        for connection in (store._database._engine._writer, store._database._engine._reader):
+            connection.set_progress_handler(lambda: steps.append(None), 1)
+        run_next(store, request, SHARED)
+        assert 0 < len(steps) < 2 * BACKLOG
+        store.leave(request.worker)
+        assert request.worker not in store._skipped_by

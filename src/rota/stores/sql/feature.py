@@ -11,6 +11,8 @@ MIN_ID = "00000000-0000-0000-0000-000000000000"
 
 class SqlFeature:
     _database: Database
+    _skipped_by: dict[str, set[str]]
+    """The tasks that each worker's last claim under limits skipped, if any."""
 
     def _after_change(self, now: Micros | None) -> None:
         settle_if_pending(self._database, now)

@@ -24,12 +24,6 @@ select name, key from rota_rooms where look_at > :now
 -- The partitions that last held those of these jobs that are queued.
 select distinct held_limit, held_key from rota_jobs where id in :ids and state = 'queued' and held_limit is not null
 
--- name: partitions_awaiting_tasks
--- The partitions that last held the queued jobs of these tasks. This reads all queued jobs, but it runs rarely.
-select distinct held_limit, held_key
-from rota_jobs
-where state = 'queued' and worker is null and held_limit is not null and task in :names
-
 -- name: next_available
 -- When a partition of these limits next gains capacity by the passing of time.
 select ({next_opening}), :now

@@ -23,9 +23,6 @@ from rota.stores.sql.transfer import store as transfer
 
 
 class SqlLimits(SqlFeature):
-    _skipped_by: dict[str, set[str]]
-    """The tasks that each worker's last claim under limits skipped, if any."""
-
     def admit(self, ask: ClaimRequest, limits: Limits, now: Micros | None = None) -> AdmissionResult:
         if ask.skip_tasks:
             self._recheck_behind_skipped(ask, now)
@@ -34,11 +31,10 @@ class SqlLimits(SqlFeature):
         return admit_jobs(self._database, ask, limits, now)
 
     def _recheck_behind_skipped(self, request: ClaimRequest, now: Micros | None) -> None:
-        """When a worker begins to skip a task, recheck the partitions that count on a released job of it to start."""
+        """When a worker begins to skip a task, recheck all partitions: some may count on a released job of it to start."""
         skipped = set[str]().union(*request.skip_tasks.values())
-        new = skipped.difference(self._skipped_by.get(request.worker, ()))
-        if new and (partitions := self._database.read("partitions_awaiting_tasks", {"names": sorted(new)})):
-            self._database.send([("recheck_partitions", {"partitions": rows.as_json(partitions), "now": now})], durable=False)
+        if not skipped.issubset(self._skipped_by.get(request.worker, ())):
+            self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
         self._skipped_by[request.worker] = skipped
 
     def reserve_starts(

@@ -35,6 +35,7 @@ class SqlWorkers(SqlFeature):
             transitions.leave(run, worker, now)
             run("delete_outdated", {"worker": worker})
 
+        self._skipped_by.pop(worker, None)
         self._database.set_idle(worker, False)
         self._database.transaction(leave)
         settle_if_pending(self._database, now)
