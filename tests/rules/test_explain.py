@@ -128,6 +128,13 @@ def test_a_held_job_reports_how_many_wait_and_names_only_some_running_jobs() -> 
     assert len(found.holders) == 12
 
 
+def test_a_paused_held_job_names_its_limit_only_while_that_is_full() -> None:
+    pause = PauseRow("goods", NOW - 30 * SECOND, None, "Ada")
+    with_capacity = explain(HELD, NOW, LIVE, room(Concurrency(2), 1), pause=pause).sentences
+    assert with_capacity == explain(job(State.QUEUED), NOW, LIVE, pause=pause).sentences
+    assert "is full" in explain(HELD, NOW, LIVE, room(Concurrency(2), 2), pause=pause).sentences[-1]
+
+
 def test_a_running_job_reports_where_and_whether_its_worker_lives() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     said = "It has been running for 3.0 s on worker host:1 (w1), attempt 2 of 5."

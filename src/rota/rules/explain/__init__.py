@@ -183,13 +183,9 @@ def _sentences(
                 unserved or ("" if paused or stuck else _position(ahead) if job.fair is None else _turn(ahead)),
             ]
         case State.HELD:
-            return [
-                _waiting(job, now),
-                paused,
-                *_limit_sentences(job, now, limit, holders),
-                _last_attempt(job),
-                _unserved(job, now, workers),
-            ]
+            awaits_only_resume = pause is not None and limit is not None and limit.size is not None and not limit.full
+            held = [] if awaits_only_resume else _limit_sentences(job, now, limit, holders)
+            return [_waiting(job, now), paused, *held, _last_attempt(job), _unserved(job, now, workers)]
         case State.RUNNING:
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
         case State.FAILED | State.CANCELLED if job.outdated:
