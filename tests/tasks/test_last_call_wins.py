@@ -51,6 +51,70 @@ def test_a_retry_of_older_arguments_is_refused_with_the_reason(app):
         first.retry()
 
 
+def test_the_key_cancels_a_job_that_waits_for_its_retry(app):
+    keys = []
+
+    @app.task(name="reindex", key="document", replace=True, retry=60)
+    def reindex() -> None:
+        keys.append(current_job().key)
+        raise ConnectionError
+
+    reindex.enqueue()
+    app.drain()
+    [job] = app.jobs(task=reindex, key="document")
+    assert job.key == job.to_dict()["key"] == "document"
+    assert list(app.jobs(search="document")) == [job]
+    job.cancel()
+    drain_through(app, minutes=10)
+    assert keys == ["document"]
+
+
+def test_a_retry_of_an_older_job_that_has_succeeded_warns(app, caplog):
+    reindex = declare(app)
+    first = reindex.enqueue(1)
+    drain_through(app, seconds=10)
+    last = reindex.enqueue(2)
+    drain_through(app, seconds=10)
+    last.retry()
+    app.drain()
+    assert not caplog.messages
+    assert first.retry().status == "queued"
+    [warning] = caplog.messages
+    assert f"older arguments run after those of job {last.id}" in warning
+
+
+def test_a_retry_revives_the_followers_that_a_successor_has_inherited(app):
+    is_down = True
+
+    @app.task(name="reindex", key="document", replace=True, keep_result=True, retry=60, max_attempts=2)
+    def reindex(version: int) -> int:
+        if is_down:
+            raise ConnectionError
+        return version
+
+    follower = app.task(lambda version: version, name="announce", keep_result=True).enqueue(reindex.enqueue(1).output)
+    drain_through(app, seconds=10)
+    last = reindex.enqueue(2)
+    drain_through(app, minutes=10)
+    is_down = False
+    last.retry(followers=True)
+    app.drain()
+    assert follower.result() == 2
+
+
+def test_a_refused_retry_attaches_the_followers_to_the_newest_job(app):
+    reindex = declare(app, max_attempts=1)
+    first = reindex.enqueue(1, is_down=True)
+    follower = app.task(lambda version: version, name="announce", keep_result=True).enqueue(first.output)
+    drain_through(app, seconds=10)
+    reindex.enqueue(2)
+    drain_through(app, seconds=10)
+    with pytest.raises(MoveRefused, match="followers were retried"):
+        first.retry(followers=True)
+    app.drain()
+    assert (first.status, follower.result()) == ("failed", 2)
+
+
 @pytest.mark.all_stores(quick=True)
 def test_a_job_that_has_saved_a_step_finishes_before_the_next_call_starts(app):
     written = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from uuid import UUID
@@ -15,6 +16,7 @@ from rota._utils.progress import no_progress
 from rota.admin import retention
 from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
+from rota.admin.keys import later_call
 from rota.admin.steps.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
@@ -26,8 +28,11 @@ from rota.rules.steps.restarts import check_from_step
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
+from rota.stores.previews import previews
 from rota.stores.shared import streaks
 from rota.tasks.declaration.conversion import optional_task_name
+
+log = logging.getLogger("rota")
 
 BATCH_SIZE = 500
 """The number of jobs that a bulk change handles in one transaction."""
@@ -126,6 +131,7 @@ def change(
     changed = [(refused.get(id) or next(results)) if is_id(id) else Changed(id, None, None) for id in ids]
     if transition is Transition.RETRY:
         changed = _explain_outdated(store, changed, only)
+        _warn_of_old_arguments(store, changed)
     if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
         with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
             streaks.dismiss_jobs(store, dealt_with)
@@ -148,6 +154,24 @@ def _explain_outdated(store: Store, retries: list[Changed], only: Collection[Sta
     debounced = {row.id for row in store.get(refused) if row.debounce_key is not None}
     why = "another call with its key and replace=True has taken its place: to run these arguments anyway, enqueue them again"
     return [replace(each, refusal=why) if each.id in debounced else each for each in retries]
+
+
+def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
+    """Log each succeeded debounced job that will run again after a later call. Stores refuse that only for other states."""
+    repeated = [each.id for each in retries if each.before is State.SUCCEEDED and each.after in WAITING]
+    if not repeated:
+        return
+    reader = previews(store)
+    with suppress(StoreError):  # the jobs have changed
+        for row in reader.get(repeated):
+            if (later := later_call(reader, row)) is not None:
+                log.warning(
+                    "job %s of %s was retried, so its older arguments run after those of job %s, a later call with its key: "
+                    "enqueue the newest arguments again",
+                    row.id,
+                    row.task,
+                    later.id,
+                )
 
 
 def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> list[Changed]:
@@ -180,15 +204,26 @@ def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) 
     return any(follower < id for id in followed for follower in flows.followers(id, 1))
 
 
+def retry_order(row: JobRow) -> tuple[int, int, str]:
+    """Return a job's sort key for a retry: parents come before their followers, and a sequence keeps its order.
+
+    That is the order of the enqueues, except that a debounced job may inherit followers which are older than itself. Such a job
+    has no parents, so it can come first. The newest leads, because only one job of a key can be retried.
+    """
+    if row.debounce_key is not None:
+        return 0, -row.created_at, row.id
+    return 1, row.created_at, row.id
+
+
 def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[str]]:
     """Read all the jobs, and return their ids in batches, in the order in which to change them.
 
-    A retry takes them in the order in which they were enqueued. Otherwise a job comes before those that it may wait for.
+    A retry takes them in `retry_order`. Otherwise a job comes before those that it may wait for.
     """
 
     def sort_key(row: JobRow) -> tuple[int, int, str]:
         if transition is Transition.RETRY:
-            return 0, row.created_at, row.id
+            return retry_order(row)
         age = UUID(row.id).int
         if row.blocked and not row.claim:
             return 0, -age, row.id

@@ -8,7 +8,7 @@ from itertools import chain, islice, takewhile
 from rota._utils.clock import Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import JobRow
+from rota.model import UNFINISHED, Filter, JobRow
 from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
 from rota.rules.tenants import prefix_of, scoped_name
@@ -17,6 +17,8 @@ from rota.stores.base.keys import KeyStore
 from rota.stores.fallback import extended
 
 _PAGE = 1_000
+_NEWEST = 10
+"""How many jobs of a key are compared. Ids come from the senders' clocks, so the highest need not be the newest."""
 _AFTER_REQUESTS = (NO_TASK, "~")
 """Sorts after the keys of requests, which are not unique keys, and before all others."""
 
@@ -52,6 +54,21 @@ def key_of(store: Store, job: JobRow) -> LastingKey | None:
     """Return the lasting key that this job has taken, unless it was released, pruned or taken by another job."""
     found = [] if job.key is None else extended(store).find_keys([(job.task, job.key)])
     return next((each for each in found if each.job == job.id), None)
+
+
+def holder_of(store: Store, task: str, key: str | None) -> JobRow | None:
+    """Return the unfinished job that holds a unique key. An earlier debounced job may run beside it, without the key."""
+    return next((row for row in store.find(Filter(UNFINISHED, task=task, key=key), _PAGE) if row.key == key), None)
+
+
+def later_call(store: Store, job: JobRow) -> JobRow | None:
+    """Return a debounced job with this job's key and newer arguments, if one is stored."""
+    if job.debounce_key is None:
+        return None
+    for row in store.find(Filter(task=job.task, key=job.debounce_key), _NEWEST):
+        if row.debounce_key is not None and (row.created_at, row.id) > (job.created_at, job.id):
+            return row
+    return None
 
 
 def pages(store: KeyStore, after: KeyName = ("", "")) -> Iterator[list[LastingKey]]:

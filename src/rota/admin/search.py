@@ -474,7 +474,7 @@ class _Scan:
 
     def _unfiltered(self, before: str | None) -> Iterator[tuple[str, bool]]:
         if self._named or self._awaiting is not None:
-            self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.key)}
+            self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.given_key)}
             ids = [
                 id
                 for id in self._awaiting or self._loaded
@@ -509,7 +509,7 @@ class _Scan:
             for row in rows
             if _has_group(row, self._filter)
             and search.worker in (None, row.worker)
-            and search.key in (None, row.key)
+            and search.key in (None, row.given_key)
             and search.fair in (None, row.fair)
             and (search.owner is None or OWNER.read(row.context) == search.owner)
             and (search.since is None or row.created_at >= search.since)

@@ -458,6 +458,9 @@ class Client:
                 store, ids, self.app.now(), fresh=fresh, from_step=from_step, keep_signals=keep_signals
             )
             admin.followers.warn_of_stranded(store, given, revived)
+            if given[0].refusal and revived:
+                refusal = f"{given[0].refusal}. Its followers were retried, and now follow the newest job of its key"
+                return [Changed(id, given[0].before, given[0].after, refusal)]
             return given[:1]
 
         return self._change(Transition.RETRY, [id], change)[0]

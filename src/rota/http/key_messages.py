@@ -7,6 +7,7 @@ from msgspec import Raw
 from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 
+from rota.admin.keys import holder_of
 from rota.admin.messages.inbox import check_message
 from rota.codec.untyped import raw_json
 from rota.errors import ConfigError
@@ -15,7 +16,6 @@ from rota.http.enqueue import AnyTask, Call, new_job, requested_task, split_call
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
 from rota.http.signal_routes import refuse_mismatch
-from rota.model import FINAL, Filter, State
 from rota.rules.messages import ID_UNTIL, check_starts
 from rota.rules.options import check_name
 
@@ -54,10 +54,8 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
         raise HttpError(422, str(error), parameter="options") from None
     if id is not None and context.grant.scopes("key"):
         id = scoped_name(context.grant, check_name("message id", id))
-    unfinished = Filter(tuple(state for state in State if state not in FINAL), task=task.name, key=new.key)
-    if not app.eager:
-        for holder in app.store.find(unfinished, 1):
-            refuse_mismatch(check_message(app.store, holder.id, call.name, text, id))
+    if not app.eager and (holder := holder_of(app.store, task.name, new.key)) is not None:
+        refuse_mismatch(check_message(app.store, holder.id, call.name, text, id))
     job = task.client.post_to_key(new, (call.name, raw_json(text), id), call.id_until, None)
     if job is not None and not app.eager:
         context.audit("post", f"posted a message {call.name!r} to job {job.id}", [job.id])

@@ -138,6 +138,7 @@ class Filter(Struct, frozen=True):
     queue: str | None = None
     task: str | None = None
     key: str | None = None
+    """Matches `JobRow.given_key`."""
     worker: str | None = None
 
 
@@ -162,7 +163,7 @@ class Changed(Struct, frozen=True, repr_omit_defaults=True):
     before: State | None
     after: State | None
     refusal: str | None = None
-    """Why the retry of a Celery task's job was refused."""
+    """Why the retry of a debounced job, or of a Celery task's job, was refused."""
 
 
 @like_dataclass

@@ -216,6 +216,11 @@ class JobRow(Struct, frozen=True):
     """Whether this debounced job did not succeed, and cannot be retried because a later call has newer arguments."""
 
     @property
+    def given_key(self) -> str | None:
+        """The unique key that the job was enqueued with, also if it is debounced and has released that key."""
+        return self.key or self.debounce_key
+
+    @property
     def expired(self) -> bool:
         """Whether the job was cancelled because it did not start in time."""
         return self.state is State.CANCELLED and self.reason == EXPIRED
@@ -298,13 +303,13 @@ FIELDS = {
     "max_due": Field(Is.UNFINISHED, "all", ("debounce",)),
     "waits": Field(Is.UNFINISHED, "all", ("waits_for",)),
     "not_before": Field(Is.UNFINISHED, None),
-    "sequence": Field(_OPTION, "sender"),
+    "sequence": Field(_OPTION | Is.CLAIMED, "sender"),
     "halt": Field(_OPTION, "all"),
     "listening": Field(Is.UNFINISHED, None),
     "fair": Field(_OPTION | Is.REPLACED | Is.CLAIMED, "sender"),
     "version": Field(_KEPT | Is.CLAIMED, "all"),
     "cancelled_by": Field(Is.FINISHED, None),
-    "debounce_key": Field(_KEPT, None),
+    "debounce_key": Field(_KEPT | Is.CLAIMED, None),
     "superseded_by": Field(Is.FINISHED, "all"),
     "outdated": Field(Is.FINISHED, None),
 }

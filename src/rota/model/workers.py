@@ -285,6 +285,9 @@ class Claimed(Struct, frozen=True, gc=False):
     """As in `JobRow`."""
     spared: int | None = None
     """How many failed calls and lost workers cost the job no attempt. Reset with `losses`. `None` if the store spares none."""
+    sequence: str | None = None
+    debounce_key: str | None = None
+    """As in `JobRow`."""
 
     @property
     def attempt(self) -> int:

@@ -81,7 +81,7 @@ def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> boo
     """Return whether a job matches every term. `values` has its redacted arguments and context."""
     pairs = list(_pairs("", values))
     error = error_text(error_type, job.reason or "")
-    names = (job.task, job.queue, job.key or "", job.sequence or "")
+    names = (job.task, job.queue, job.given_key or "", job.sequence or "")
     text = "\n".join([error, *(f"{name}\n{value}" for name, value in pairs)])
     for term in query.terms:
         is_id = job.id.endswith(term.value.strip("[]")) and may_be_id(term)

@@ -143,7 +143,7 @@ class CurrentJob(StepMethods):
 
     @property
     def key(self) -> str | None:
-        return self._claimed.key
+        return self._claimed.key or self._claimed.debounce_key
 
     @property
     def attempt(self) -> int:

@@ -119,7 +119,7 @@ class Job(Generic[R_co]):
 
     @property
     def key(self) -> str | None:
-        return self.row.key
+        return self.row.given_key
 
     @property
     def attempt(self) -> int:
@@ -528,7 +528,8 @@ class Job(Generic[R_co]):
         those signals will not be sent again: the job then receives them a second time.
 
         Raises `MoveRefused` if the job is running, another unfinished job has its unique key, or a later debounced call has
-        newer arguments. Raises `ConfigError` if the job has not saved `from_step`.
+        newer arguments. In the last case, `followers` still retries the followers, which then wait for the newest call.
+        Raises `ConfigError` if the job has not saved `from_step`.
 
         >>> from rota import Rota, current_job
         >>> app = Rota("memory://")

@@ -25,7 +25,7 @@ def job_record(row: JobRow) -> Record:
         "queue": row.queue,
         "status": row.state.value,
         "priority": row.priority,
-        "key": row.key,
+        "key": row.given_key,
         "attempt": row.attempt,
         "max_attempts": row.max_attempts,
         "args": args,

@@ -49,3 +49,8 @@ def test_the_newest_arguments_of_a_debounced_job_run_last(opened):
 
     results = {"superseded": "final", "follower": ["final"], "retrying": "revised"}
     assert {name: jobs[name].refresh().result() for name in results} == results
+
+
+def test_the_key_finds_a_debounced_job_that_the_release_has_claimed(opened):
+    program, jobs = opened
+    assert list(program.app.jobs(task="save", key="report")) == [jobs["retrying"]]

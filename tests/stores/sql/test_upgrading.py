@@ -70,9 +70,14 @@ def test_a_store_without_limits_gets_them_and_keeps_its_jobs(
         jobs = [new_id() for _ in range(3)]
         make_tables(url, open_store(url).schema(), "0001_tables", jobs)
         store = open_store(url)
-        indexes = ["0038_index_rota_jobs_owner", "0038_index_rota_history_owner", "0039_index_rota_history_debounce"] * (
-            kind == "postgres"
-        )
+        indexes = []
+        if kind == "postgres":
+            indexes = [
+                "0038_index_rota_jobs_owner",
+                "0038_index_rota_history_owner",
+                "0039_index_rota_history_debounce",
+                "0040_index_rota_history_debounce_key",
+            ]
         assert store.migrate() == [name for _, name, _ in queries.migrations(kind)[1:]] + indexes
         worker = WorkerRow(new_id(), "w", "h", 1, None, ["mail"], 1, 600_000_000, "1")
         store.join(worker)

@@ -6,12 +6,13 @@ import logging
 import math
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from msgspec import Struct
 
 from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
-from rota.admin.jobs import BATCH_SIZE, change
+from rota.admin.jobs import BATCH_SIZE, change, retry_order
 from rota.admin.steps.restarts import check_step
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
 from rota.model.legacy_causes import cancelled_by
@@ -62,6 +63,20 @@ class Stranded(Struct, frozen=True):
         return f"{count} cancelled: revive {them} with `rota jobs retry {which} --followers`"
 
 
+class _Retried(NamedTuple):
+    """What a retry keeps in memory of a job."""
+
+    order: tuple[int, int, str]
+    id: str
+    state: State
+    has_key: bool
+    is_debounced: bool
+
+    @classmethod
+    def of(cls, row: JobRow) -> _Retried:
+        return cls(retry_order(row), row.id, row.state, row.given_key is not None, row.debounce_key is not None)
+
+
 def retry_with_followers(
     store: Store,
     ids: Sequence[str],
@@ -75,9 +90,10 @@ def retry_with_followers(
 ) -> tuple[list[Changed], list[Changed]]:
     """Retry these jobs and their cancelled followers. Return a result for each id, and one for each follower.
 
-    Jobs are retried in the order in which they were enqueued. That keeps the order of a sequence, and a job that is retried
-    while a parent is still cancelled would be cancelled again. If `only` is given, those of `ids` that are in other states are
-    left unchanged, and so are their followers. The other options apply to `ids`, not to the followers.
+    Jobs are retried in `retry_order`, because a job that is retried while a parent is still cancelled would be cancelled again.
+    The followers of a debounced job are retried even if a later call has taken its place: they then wait for that call's job.
+    If `only` is given, those of `ids` that are in other states are left unchanged, and so are their followers. The other
+    options apply to `ids`, not to the followers.
     """
     check_from_step(from_step, fresh, keep_signals)
     if from_step is not None:
@@ -98,17 +114,25 @@ def retry_with_followers(
         results.update((each.id, each) for each in commit(partial(run, from_step=step, keep_signals=keep), states, causes))
         batch.clear()
 
-    by_age = sorted((row.created_at, row.id, row.state, bool(row.key or row.debounce_key)) for row in _rows(store, edges))
-    for _, id, state, keyed in by_age:
-        cause = causes.get(id)
-        if cause is None and only and state not in only:
-            results[id] = Changed(id, state, state)
+    def is_revived(cause: str) -> bool:
+        """Return whether this parent, or a later call with its debounce key, will run or has run."""
+        if cause in batch or cause in debounced:
+            return True
+        return cause in results and results[cause].after not in _DEAD
+
+    debounced: set[str] = set()
+    for job in sorted(map(_Retried.of, _rows(store, edges))):
+        id, cause = job.id, causes.get(job.id)
+        if cause is None and only and job.state not in only:
+            results[id] = Changed(id, job.state, job.state)
             continue
+        if job.is_debounced:
+            debounced.add(id)
         mixed = (fresh or from_step is not None) and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
         if len(batch) == BATCH_SIZE or mixed or (cause is not None and batch.get(cause)):
             flush()
-        if cause is None or cause in batch or (cause in results and results[cause].after not in _DEAD):
-            batch[id] = keyed
+        if cause is None or is_revived(cause):
+            batch[id] = job.has_key
     if batch:
         flush()
     return [results[id] for id in ids], [each for id, each in results.items() if id in causes]

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import click
 
+from rota.admin.keys import holder_of
 from rota.admin.records import iso_timestamp, key_record
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
 from rota.cli.output.tables import Column, name_column, write_table
-from rota.model import Filter, State
 from rota.stores.previews import previews
 
 COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("status", drop=1), Column("until"))
-_UNFINISHED = tuple(state for state in State if not state.final)
 
 
 @click.group(invoke_without_command=True, short_help="List and release lasting unique keys.", subcommand_metavar="[COMMAND]")
@@ -81,7 +80,8 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     released = app.release_key(task, key)
     if released is not None:
         audit(app, "release", f"released the key {key!r} of task {task!r}", ids=[released.job], jobs=0)
-    holder = next((row.id for row in previews(app.store).find(Filter(_UNFINISHED, task=task, key=key), 1)), None)
+    row = holder_of(previews(app.store), task, key)
+    holder = None if row is None else row.id
     if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
         write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})
         return

@@ -49,6 +49,8 @@ class KeyOperations(KeyStore, Protocol):
           is cancelled with `superseded_by`, and its followers wait for the added job.
         - The end of a job makes the earlier failed and cancelled jobs of its debounce key `outdated`.
         - A retry is refused for an outdated job, and while another job of the debounce key is unfinished.
+        - A retried follower that a failed or cancelled job would cancel again waits for the newest job of that debounce key.
+        - `find` matches the debounce key, and `Claimed` has it.
         """
         ...
 

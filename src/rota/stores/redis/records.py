@@ -357,6 +357,8 @@ def claimed(reply: JobReply) -> Claimed:
         job.losses or 0,
         job.version,
         job.spared or 0,
+        job.sequence,
+        job.debounce_key,
     )
 
 

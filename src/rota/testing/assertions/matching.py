@@ -203,6 +203,8 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
             return True, after_option(parents_of(row))
         case "when":
             return True, _when(parents_of(row))
+        case "key" if row.debounce_key is not None:
+            return True, row.debounce_key
         case "key" if row.key is None and row.key_waiting and row.claim > 0:
             return False, _CLAIMED
         case "expires" | "expires_at" | "replace" | "max_delay" if row.claim > 0 or row.state.final:

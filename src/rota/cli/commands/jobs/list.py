@@ -321,8 +321,8 @@ def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: 
     _print_field("queue", f"{row.queue}, priority {row.priority}")
     if (row.version or 1) > 1:
         _print_field("version", str(row.version))
-    if row.key is not None:
-        _print_field("key", row.key)
+    if row.given_key is not None:
+        _print_field("key", row.given_key)
     if row.replaced is not None:
         _print_field("debounced", f"arguments replaced {row.replaced} {'time' if row.replaced == 1 else 'times'}")
     if row.held_by is not None:

@@ -13,7 +13,7 @@ end
 
 -- Return whether this job belongs in the index.
 local function belongs(id, member, job)
-  if key == KEY_INDEX then return job[KEY] and key_member(job[KEY], id) == member end
+  if key == KEY_INDEX then return given_key(job) and key_member(given_key(job), id) == member end
   if key == UNIQUE_KEYS then return job[KEY] and not FINAL[job[STATE]] and job[TASK] .. '\0' .. job[KEY] == member end
   if group then return waiting_version_group(job) == group end
   return state_index(job) == key

@@ -31,6 +31,7 @@ local function repair_job(id, job, packed)
     if job[EXPIRES] then add(EXPIRING, job[EXPIRES], id) end
     if job[BATCH] then add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id) end
   end
+  if job[DEBOUNCE_KEY] then add(KEY_INDEX, 0, key_member(job[DEBOUNCE_KEY], id)) end
   if not is_key_indexed(id, job) then
     add(KEY_INDEX, 0, key_member(job[KEY], id))
     if not FINAL[state] and call('HEXISTS', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) == 0 then acquire_key(id, job) end

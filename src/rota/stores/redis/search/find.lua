@@ -5,7 +5,20 @@
 -- and the jobs.
 
 local filter, before, scan_count, limit, max_bytes, preview_bytes = unpack(input, 2, 7)
-local key = filter[4]
+local task, key = filter[3], filter[4]
+
+-- Add the debounced jobs that a worker of 0.6.0 has claimed, and so removed from the key index, unless they have succeeded.
+local function with_debounced(ids)
+  local is_listed = {}
+  for _, id in ipairs(ids) do is_listed[id] = true end
+  for _, id in ipairs(call('SMEMBERS', Debounce.set_key({[TASK] = task, [DEBOUNCE_KEY] = key}))) do
+    if not is_listed[id] and (not before or id < before) then ids[#ids + 1] = id end
+  end
+  table.sort(ids, function (first, second) return first > second end)
+  while #ids > scan_count do table.remove(ids) end
+  return ids
+end
+
 local index, prefix, newest, oldest = ALL, '', '+', '-'
 if key then index, prefix, newest, oldest = KEY_INDEX, key_member(key, ''), '(' .. key .. '\1', '[' .. key_member(key, '') end
 local found = matching(filter)
@@ -14,6 +27,7 @@ local last
 local ids = call('ZREVRANGEBYLEX', index, before and '(' .. prefix .. before or newest, oldest, 'LIMIT', 0, scan_count)
 if key then
   for at, member in ipairs(ids) do ids[at] = member:sub(#prefix + 1) end
+  if task then ids = with_debounced(ids) end
 end
 fetch(ids)
 for _, id in ipairs(ids) do

@@ -51,7 +51,7 @@ for _, each in ipairs(jobs) do
     if job[AT_MOST_ONCE] then require_version(AT_MOST_ONCE_VERSION) end
     for _, field in ipairs({ARGS, CONTEXT, RESULT, REASON, PROGRESS}) do set_text(id, job, field, job[field]) end
     if not FINAL[job[STATE]] then acquire_key(id, job) end
-    if job[KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
+    if given_key(job) then add(KEY_INDEX, 0, key_member(given_key(job), id)) end
     for _, attempt in ipairs(attempts) do
       call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9)))
       if attempt[10] then record_cause(id, attempt[1], attempt[10]) end

@@ -156,7 +156,7 @@ def retry_finished(
     halted = {id for (id,) in run("in_sequences", {"ids": retried})} if links else set()  # the others have yet to join
     predecessors = run_steps(run, _join_sequences(sequences))
     if links:
-        links = _without_parents_behind(run, links, halted)
+        links = _without_parents_behind(run, _following_newest(run, links), halted)
         run("restore_outcomes", {"ids": retried})
     all_links = links + predecessors
     run_steps(run, _put_links(all_links, (), callers=False))
@@ -239,6 +239,22 @@ def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
         return {}
     states = {id: State(state) for id, state in run("lock_finished", {"ids": children})}
     return {id: states[id] for (id,) in run("repeated_children", {"ids": list(states)})}
+
+
+def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
+    """Point each reopened link whose debounced parent would cancel its job again at the newest job of that parent's key."""
+    strict = {link for link in links if link.name == AFTER and link.strict}
+    if not strict:
+        return links
+    parents = list({link.parent for link in strict})
+    newest = {row[0]: row[1] for row in run("newest_debounced", {"ids": parents})}
+    redirected = []
+    for link in links:
+        if link in strict and link.parent in newest:
+            redirected.append(link._replace(parent=newest[link.parent]))
+        else:
+            redirected.append(link)
+    return redirected
 
 
 def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:

@@ -53,6 +53,20 @@ where id in :ids and debounce_key || '' is not null and key is null and worker i
 -- Make the followers of a job wait for its successor instead.
 update rota_links set parent = :successor, stage = 'new' where parent = :job_id and n > 0 and stage || '' in ('new', 'open')
 
+-- name: newest_debounced
+-- Those of these debounced jobs that failed or were cancelled, each with the newest job of its key, which may be itself.
+select id, (
+    select id from (
+        select id, created_at from rota_jobs where debounce_key = h.debounce_key and task = h.task
+        union all
+        select id, created_at from rota_history where debounce_key = h.debounce_key and task = h.task
+    ) as of_key
+    order by created_at desc, id desc
+    limit 1
+)
+from rota_history as h
+where id in :ids and debounce_key || '' is not null and state || '' <> 'succeeded'
+
 -- name: set_superseded_by
 -- Record the successor of a job that was just cancelled.
 update rota_history set superseded_by = :successor || '', outdated = true where id = :job_id

@@ -31,11 +31,15 @@ order by id desc
 limit :limit
 
 -- name: find_key
--- The newest jobs with a unique key, read from the key indexes.
+-- The newest jobs with a unique key, read from the key indexes. A debounced job has only `debounce_key` after its claim.
 select * from (
     select {unfinished_columns} from rota_jobs where key = :key
     union all
+    select {unfinished_columns} from rota_jobs where debounce_key = :key and key is null
+    union all
     select {finished_columns} from rota_history where key = :key
+    union all
+    select {finished_columns} from rota_history where debounce_key = :key and key is null
 ) as either
 where state in :states and {job_filter}
 order by id desc
@@ -100,7 +104,7 @@ group by queue, task
 
 -- fragment: job_text
 -- What a search reads of the job `j`.
-{joined} id, task, queue, key, sequence, args, context, reason,
+{joined} id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
          case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end)
 
 -- fragment: may_match

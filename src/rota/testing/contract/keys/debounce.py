@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Claimed, Dependency, Inserted, NewJob, State, Transition
+from rota.model import Claimed, Dependency, Filter, Inserted, NewJob, State, Transition
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, OUTCOMES, change, claim, everything, finish, having, join, new, put, row, running
 
@@ -85,6 +85,38 @@ class Debounce:
         assert _call(store, 3).id == second.id
         finish(store, worker, claim(store, worker)[0], OUTCOMES["succeeded"], keep=False)
         assert change(store, Transition.RETRY, first.id).after is State.FAILED
+
+    def test_the_key_finds_its_jobs_after_their_claim(self, store: Store) -> None:
+        worker = join(store)
+        first = _running_call(store, worker)
+        assert first.debounce_key == "k"
+        finish(store, worker, first, OUTCOMES["succeeded"])
+        second = _running_call(store, worker)
+        third = _call(store, 3)
+        of_key = Filter(task=first.task, key="k")
+        assert [job.id for job in store.find(of_key, 10)] == [third.id, second.id, first.id]
+        assert [job.id for job in store.find(of_key, 1, third.id)] == [second.id]
+        change(store, Transition.DELETE, first.id)
+        assert [job.id for job in store.find(of_key, 10)] == [third.id, second.id]
+
+    @pytest.mark.parametrize("has_finished", [False, True])
+    def test_a_retried_follower_of_a_failed_job_waits_for_the_newest_call(self, store: Store, has_finished: bool) -> None:
+        worker = join(store)
+        first = _running_call(store, worker)
+        put(store, follower := new(after=(Dependency(first.id),)))
+        finish(store, worker, first, OUTCOMES["failed"])
+        assert _promote_and_claim(store, worker) == []
+        finish(store, worker, _running_call(store, worker), OUTCOMES["failed"])
+        newest = _running_call(store, worker)
+        put(store, new("bystander", key="k", key_waiting=True, replace=True, delay=SECOND))
+        if has_finished:
+            finish(store, worker, newest, OUTCOMES["succeeded"])
+        change(store, Transition.RETRY, follower.id)
+        if not has_finished:
+            assert _promote_and_claim(store, worker) == []
+            finish(store, worker, newest, OUTCOMES["succeeded"])
+        assert [job.id for job in _promote_and_claim(store, worker)] == [follower.id]
+        assert [link.parent for link in having(store, "links").links(follower.id, 10)] == [newest.id]
 
     def test_a_call_that_is_sent_again_does_not_replace_a_later_one(self, store: Store) -> None:
         worker = join(store)

@@ -190,6 +190,18 @@ function Dependencies.is_behind_in_sequence(first)
   return false
 end
 
+-- The results of `Debounce.newest` in this script, by the job that was passed.
+local newest_debounced = {}
+
+-- Point a retried job's link at the newest job of its parent's debounce key, if that parent would cancel it again.
+function Dependencies.follow_newest(id, field, link)
+  local parent_id = link[PARENT]
+  local parent = link[STRICT] and load(parent_id)
+  if not (parent and parent[DEBOUNCE_KEY] and (parent[STATE] == 'failed' or parent[STATE] == 'cancelled')) then return end
+  newest_debounced[parent_id] = newest_debounced[parent_id] or Debounce.newest(parent_id, parent)
+  if newest_debounced[parent_id] ~= parent_id then Links.set_parent(id, field, link, newest_debounced[parent_id]) end
+end
+
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
@@ -208,6 +220,7 @@ function Dependencies.link_again(id, job)
       return
     end
     if link[OUTCOME] and call('HEXISTS', Links.key(id), Links.field(Links.name(field) .. CAUGHT, 0)) == 1 then return end
+    if Links.name(field) == '' then Dependencies.follow_newest(id, field, link) end
     local repeats = Links.name(field) ~= '' and not Dependencies.has_mark(id, Links.name(field) .. RUNS_ONCE)
     local parent, kind = load(link[PARENT]), repeats and RETRY_CHILD or ARM
     if not parent then

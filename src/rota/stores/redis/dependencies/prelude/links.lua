@@ -217,12 +217,17 @@ function Links.remove(id, field, link)
   end
 end
 
--- Make a link that is not counted yet wait for another parent.
-function Links.redirect(id, field, link, parent)
+-- Point a link at another parent, and clear its outcome.
+function Links.set_parent(id, field, link, parent)
   Links.unfollow(link[PARENT], id, field)
   link[PARENT] = parent
   Links.set_outcome(id, field, link)
   call('ZADD', Links.followers_key(parent), 0, id .. field)
+end
+
+-- Make a link that is not counted yet wait for another parent.
+function Links.redirect(id, field, link, parent)
+  Links.set_parent(id, field, link, parent)
   call('HSET', AWAITED, parent, 1)
   any_awaited = true
   Links.add_work(ARM, id, field)

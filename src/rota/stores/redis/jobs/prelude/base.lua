@@ -143,6 +143,9 @@ local KEY_INDEX = base .. ':keyed'
 
 local function key_member(key, id) return key .. '\0' .. id end
 
+-- The key under which KEY_INDEX lists a job; see `JobRow.given_key`.
+local function given_key(job) return job[KEY] or job[DEBOUNCE_KEY] end
+
 local ALL = base .. ':all'
 
 local COUNTS = base .. ':counts'

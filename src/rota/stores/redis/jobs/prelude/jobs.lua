@@ -137,13 +137,41 @@ function Debounce.unfinished(job)
   end
 end
 
+-- Return whether one job was enqueued before another.
+function Debounce.is_earlier(id, job, other_id, other)
+  if job[CREATED] == other[CREATED] then return id < other_id end
+  return job[CREATED] < other[CREATED]
+end
+
+local COMPARED_IDS = 100
+
+-- Return the id of the newest job with this job's debounce key, which may be its own. Ids come from the senders' clocks, so the
+-- highest one need not be the newest.
+function Debounce.newest(id, job)
+  local task, key = job[TASK], job[DEBOUNCE_KEY]
+  local prefix, compared = key_member(key, ''), 0
+  local newest_id, newest = id, job
+  local function compare(other_id)
+    local other = load(other_id)
+    if not (other and other[TASK] == task and other[DEBOUNCE_KEY] == key) then return end
+    compared = compared + 1
+    if Debounce.is_earlier(newest_id, newest, other_id, other) then newest_id, newest = other_id, other end
+  end
+  for _, member in ipairs(call('ZREVRANGEBYLEX', KEY_INDEX, '(' .. key .. '\1', '[' .. prefix)) do
+    compare(member:sub(#prefix + 1))
+    if compared == COMPARED_IDS then break end
+  end
+  for _, other_id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do compare(other_id) end
+  return newest_id
+end
+
 -- Mark the finished jobs that came before this ending job as outdated.
 function Debounce.outdate_earlier(id, job)
   for _, other_id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
     local other = load(other_id)
     if not other or other[STATE] == 'succeeded' then -- release 0.5.0 does not update the set
       call('SREM', Debounce.set_key(job), other_id)
-    elseif FINAL[other[STATE]] and (other[CREATED] < job[CREATED] or (other[CREATED] == job[CREATED] and other_id < id)) then
+    elseif FINAL[other[STATE]] and Debounce.is_earlier(other_id, other, id, job) then
       other[OUTDATED] = true
       save(other_id, other)
       call('SREM', Debounce.set_key(job), other_id)
@@ -239,11 +267,11 @@ local function release_key(job)
   if job[KEY] then call('HDEL', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) end
 end
 
--- Remove the unique key from a job permanently.
+-- Remove the unique key from a job. A debounced job can still be found by it.
 local function drop_key(id, job)
   if job[KEY] then
     if not FINAL[job[STATE]] then release_key(job) end
-    remove(KEY_INDEX, key_member(job[KEY], id))
+    if not job[DEBOUNCE_KEY] then remove(KEY_INDEX, key_member(job[KEY], id)) end
     job[KEY] = nil
   end
 end
@@ -263,6 +291,7 @@ local function delete_job(id, job, outcome, result, reason)
   if job[DEBOUNCE_KEY] then
     if not FINAL[job[STATE]] then Debounce.outdate_earlier(id, job) end
     call('SREM', Debounce.set_key(job), id)
+    remove(KEY_INDEX, key_member(job[DEBOUNCE_KEY], id))
   end
   drop_key(id, job)
   remove(ALL, id)

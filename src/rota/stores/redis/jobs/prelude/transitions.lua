@@ -16,7 +16,7 @@ local function retry_job(id, job, fresh, restart)
   local state, waiting = job[STATE], Links.is_waiting(job)
   if FINAL[state] then
     if job[OUTDATED] or (job[DEBOUNCE_KEY] and Debounce.unfinished(job)) then return end
-    job[KEY] = job[KEY] or job[DEBOUNCE_KEY]
+    job[KEY] = given_key(job)
     if key_holder(job) then return end
     if job[DEBOUNCE_KEY] then add(KEY_INDEX, 0, key_member(job[KEY], id)) end
     acquire_key(id, job)

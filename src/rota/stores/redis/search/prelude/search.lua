@@ -26,7 +26,7 @@ local function matching(filter)
     end
     local job = load(id)
     if (not states or allowed[job[STATE]]) and (not task or job[TASK] == task) and (not queue or job[QUEUE] == queue)
-      and (not key or job[KEY] == key) and (not worker or job[WORKER] == worker)
+      and (not key or given_key(job) == key) and (not worker or job[WORKER] == worker)
       and (not attempted or FINAL[job[STATE]] or is_attempted(id, job)) then
       return job, packed
     end
