@@ -120,6 +120,22 @@ def test_a_job_page_shows_expiry_and_debounce(memory: Rota) -> None:
         assert fact in page
 
 
+def test_a_job_that_a_later_call_has_replaced_offers_no_retry(memory: Rota) -> None:
+    save = memory.task(name="save", key="document", replace=True, retry=False)(lambda version: 1 / version)
+    client, first = client_of(memory), save.enqueue(0)
+    memory.drain()
+    assert 'value="retry"' in client.get(f"/jobs/{first.id}").text
+    second = save.enqueue(2)
+    page = client.get(f"/jobs/{first.id}")
+    assert "cannot be retried" in text(page)
+    assert 'value="retry"' not in page.text
+    assert "Edit and retry" not in text(page)
+    memory.drain()
+    save.enqueue(3)
+    memory.drain()
+    assert "1 debounced job would run older arguments" in text(client.get(f"/jobs/change?action=retry&id={second.id}"))
+
+
 def test_a_job_page_shows_its_data_attempts_and_why_it_waits(shop: Shop, client: Client) -> None:
     succeeded, failed, held = (client.get(f"/jobs/{job.id}") for job in (shop.succeeded, shop.failed[0], shop.held))
     assert '"a": 20' in text(succeeded)

@@ -69,6 +69,22 @@ def test_the_key_cancels_a_job_that_waits_for_its_retry(app):
     assert keys == ["document"]
 
 
+def test_cancelling_a_superseded_job_names_the_successor_that_goes_on(app, caplog):
+    reindex = declare(app, retry=60)
+    first = reindex.enqueue(1, is_down=True)
+    drain_through(app, seconds=10)
+    second = reindex.enqueue(2, is_down=True)
+    drain_through(app, seconds=10)
+    last = reindex.enqueue(3)
+    caplog.clear()
+    assert (first.cancel(), first.superseded_by, last.refresh().status) == ("cancelled", second.id, "scheduled")
+    [warning] = caplog.messages
+    assert f"superseded by job {last.id}, which is scheduled" in warning
+    for job in app.jobs(task=reindex, key="document"):
+        job.cancel()
+    assert (last.refresh().status, caplog.messages) == ("cancelled", [warning])
+
+
 def test_a_retry_of_an_older_job_that_has_succeeded_warns(app, caplog):
     reindex = declare(app)
     first = reindex.enqueue(1)

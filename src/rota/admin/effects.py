@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.admin.dependencies.followers import cancelled_followers
+from rota.admin.keys import is_replaced, later_call
 from rota.admin.search import is_retrying
 from rota.model import Cause, JobRow, State, Transition
 from rota.model.legacy_causes import cause_of
@@ -34,6 +35,8 @@ class Effects(Struct, frozen=True):
     interrupted: int = 0
     """The jobs that run at most once and were interrupted, so they may have done their work."""
     keyed: int = 0
+    older: int = 0
+    """The debounced jobs whose arguments would run after those of a later call."""
     in_sequence: int = 0
     halting: int = 0
     """The failed jobs whose removal lets their sequence go on."""
@@ -67,9 +70,14 @@ def effects_of(
         early=early or (None if State.SCHEDULED in possible else 0),
         succeeded=succeeded or (None if State.SUCCEEDED in possible else 0),
         interrupted=_count_interrupted(store, jobs),
-        keyed=sum(job.key is not None for job in finished),
+        keyed=sum(job.given_key is not None for job in finished),
+        older=sum(_runs_older_arguments(previews(store), job) for job in finished),
         in_sequence=sum(job.sequence is not None for job in finished) - halting,
     )
+
+
+def _runs_older_arguments(store: Store, job: JobRow) -> bool:
+    return later_call(store, job) is not None and not is_replaced(store, job)
 
 
 def _count_interrupted(store: Store, jobs: Sequence[JobRow]) -> int:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
+from msgspec.structs import replace
+
 from rota._utils.clock import SECOND, Micros
 from rota.admin.batches import last_call, running_jobs
 from rota.admin.counts import unfinished_counts
@@ -12,6 +14,7 @@ from rota.admin.crashes import is_alone, is_blamed
 from rota.admin.dependencies.followers import first_cause
 from rota.admin.health.problems.hangs import MAX_RUNNING
 from rota.admin.health.problems.stalls import stalled_workers
+from rota.admin.keys import is_replaced
 from rota.admin.limits import list_limits
 from rota.admin.queues import queue_pause, task_pauses
 from rota.admin.steps.waits import wait_of
@@ -43,6 +46,7 @@ def explanation(
     task, blamed = (tasks or {}).get(job.task), is_blamed(store, job)
     call = last_call(store, job)
     if job.state.final:
+        job = replace(job, outdated=is_replaced(store, job))
         return explain(job, current, seal=lock, task=task, blamed=blamed, call=call, cause=first_cause(store, job))
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)

@@ -132,6 +132,8 @@ def change(
     if transition is Transition.RETRY:
         changed = _explain_outdated(store, changed, only)
         _warn_of_old_arguments(store, changed)
+    if transition is Transition.CANCEL:
+        _warn_of_successors(store, changed)
     if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
         with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
             streaks.dismiss_jobs(store, dealt_with)
@@ -157,8 +159,8 @@ def _explain_outdated(store: Store, retries: list[Changed], only: Collection[Sta
 
 
 def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
-    """Log each succeeded debounced job that will run again after a later call. Stores refuse that only for other states."""
-    repeated = [each.id for each in retries if each.before is State.SUCCEEDED and each.after in WAITING]
+    """Log each debounced job that will run again after a later call. Stores allow that for a job that had succeeded."""
+    repeated = [each.id for each in retries if each.before in FINAL and each.after in WAITING]
     if not repeated:
         return
     reader = previews(store)
@@ -171,6 +173,27 @@ def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
                     row.id,
                     row.task,
                     later.id,
+                )
+
+
+def _warn_of_successors(store: Store, cancels: list[Changed]) -> None:
+    """Log each superseded job whose work goes on. Its successor is not cancelled, because that is somebody else's call."""
+    unchanged = [each.id for each in cancels if each.before is State.CANCELLED]
+    if not unchanged:
+        return
+    reader = previews(store)
+    with suppress(StoreError):  # the other jobs have changed
+        for row in reader.get(unchanged):
+            last = row
+            while last.superseded_by is not None and (found := reader.get([last.superseded_by])):
+                [last] = found
+            if not last.state.final and not last.cancelling:
+                log.warning(
+                    "job %s of %s was superseded by job %s, which is %s and goes on: cancel that job to stop the work",
+                    row.id,
+                    row.task,
+                    last.id,
+                    last.state,
                 )
 
 

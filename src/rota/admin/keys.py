@@ -71,6 +71,14 @@ def later_call(store: Store, job: JobRow) -> JobRow | None:
     return None
 
 
+def is_replaced(store: Store, job: JobRow) -> bool:
+    """Return whether a finished job cannot be retried, because a later debounced call has taken its place."""
+    if job.outdated:
+        return True
+    later = later_call(store, job) if job.state.final else None
+    return later is not None and not later.state.final
+
+
 def pages(store: KeyStore, after: KeyName = ("", "")) -> Iterator[list[LastingKey]]:
     """Yield the keys that follow `after`, expired or not."""
     while page := store.list_keys(_PAGE, after):

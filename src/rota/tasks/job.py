@@ -122,6 +122,11 @@ class Job(Generic[R_co]):
         return self.row.given_key
 
     @property
+    def superseded_by(self) -> str | None:
+        """The id of the later debounced job that does this job's work. This job's own status is then `cancelled`."""
+        return self.row.superseded_by
+
+    @property
     def attempt(self) -> int:
         """The number of attempts so far, including a running one. Releases and snoozes do not count."""
         return self.row.attempt
@@ -506,7 +511,7 @@ class Job(Generic[R_co]):
     def cancel(self) -> State:
         """Cancel the job and return its resulting state.
 
-        - `cancelled`: the job will not run.
+        - `cancelled`: the job will not run. If it was superseded, its successor goes on, and a warning names that job.
         - `running`: its worker was asked to stop it, and responds within about a second.
         - `succeeded` or `failed`: the job had already finished, and nothing changed.
         """

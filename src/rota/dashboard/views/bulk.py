@@ -196,10 +196,13 @@ def _retry_with_followers(page: Page) -> Response:
         bulk.apply_to_ids(ids, (State.FAILED, State.CANCELLED))
         followers = plural(bulk.followers, "follower")
         message = f"Retried {plural(len(ids))} and {followers}."
-        if bulk.changed < len(ids):
+        succeeded = bulk.changed == len(ids)
+        if bulk.followers and not bulk.changed:  # a later debounced call has taken their parent's place
+            message, succeeded = f"Retried {followers}.", True
+        elif not succeeded:
             message = _summary(Transition.RETRY, bulk.changed, len(ids)) + (f" Retried {followers}." if bulk.followers else "")
         message += _advice(bulk.stranded())
-    return page.redirect(_back(page.request.form), message, succeeded=bulk.changed == len(ids))
+    return page.redirect(_back(page.request.form), message, succeeded=succeeded)
 
 
 def _change_matching(page: Page, wanted: Change) -> Response:

@@ -14,7 +14,7 @@ from rota.admin.arguments import can_edit
 from rota.admin.audit import records_of_job
 from rota.admin.dependencies.graph import graph_of
 from rota.admin.explain import explanation
-from rota.admin.keys import key_of
+from rota.admin.keys import is_replaced, key_of
 from rota.admin.logs import shown_log
 from rota.admin.messages.inbox import unread_of
 from rota.admin.search import is_retrying
@@ -64,6 +64,10 @@ def show(page: Page, id: str) -> Response:
     listed = [] if call is None else list(dict.fromkeys([call.leader, *call.items[:_MAX_ITEMS], id]))
     items = {row.id: row for row in previews(page.store).get(listed)} if listed else {}
     task = page.app.tasks.get(job.task)
+    actions = actions_for([job.state])
+    is_outdated = is_replaced(previews(page.store), job)
+    if is_outdated or explained.wait:  # a retry skips neither a dependency nor a sleep
+        actions = [action for action in actions if action is not Transition.RETRY]
     return page.render(
         "job.html",
         job=job,
@@ -71,7 +75,7 @@ def show(page: Page, id: str) -> Response:
         awaits_signal=explained.wait is not None and bool(explained.wait.names),
         context=context,
         lasting_key=key_of(page.store, job),
-        editable=can_edit(job, page.site.redactor),
+        editable=not is_outdated and can_edit(job, page.site.redactor),
         workers=page.worker_labels([job.worker, *(attempt.worker for attempt in attempts)]),
         run=SCHEDULE.read(page.job(id).context if isinstance(job.context, Cut) else job.context),
         explanation=explained,
@@ -87,8 +91,7 @@ def show(page: Page, id: str) -> Response:
         progress=progress_of(job if call is None else replace(job, progress=call.progress)),
         call=call,
         items=[(each, items.get(each)) for each in listed],
-        # A retry skips neither a dependency nor a sleep.
-        actions=[action for action in actions_for([job.state]) if not (explained.wait and action is Transition.RETRY)],
+        actions=actions,
         graph=graph and draw(graph),
         steps=steps,
         earlier_steps=earlier_steps,
