@@ -8,6 +8,7 @@ from typing import Protocol
 from msgspec import Struct
 from msgspec.structs import replace
 
+from rota._utils.clock import Micros
 from rota._utils.contexts import detached
 from rota._utils.exceptions import clear_frames
 from rota.codec.remote_errors import RemoteError, rebuild_error
@@ -56,6 +57,7 @@ class StepTimeout(Struct, frozen=True):
     reason: str
     is_saved: bool
     """Whether the timeout is saved with the step. The job then goes on without using an attempt."""
+    timeout: Micros
 
 
 class ReportedAttempt(Protocol):

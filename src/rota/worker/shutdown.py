@@ -76,6 +76,8 @@ class Shutdown:
         if is_over:
             for attempt in list(self._slots.in_flight):
                 self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
+        for attempt in list(self._slots.delays):
+            self._slots.end_delay(attempt, gave_up="the worker shuts down")
 
     def _ask_to_stop(self) -> None:
         if self.draining:

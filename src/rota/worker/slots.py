@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import os
 import threading
 from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
@@ -21,9 +23,22 @@ from rota.rules.batches import LEFT_OUT
 from rota.worker.claim_numbers import REPEATED, ClaimNumbers
 from rota.worker.starts import StartRecorder
 
+log = logging.getLogger("rota")
+
 Start = Callable[[Sequence[Attempt]], None]
 Owns = Callable[[str], bool]
 """Returns whether jobs claimed under this worker id certainly still belong to the worker."""
+
+
+class Delay(Struct):
+    """Keeps the outcome of a timed-out attempt from the store, so that its job stays running and later jobs wait for it."""
+
+    until: float
+    """When the outcome is recorded at the latest, from `monotonic`."""
+    check_at: float = 0.0
+    """When to check next whether the task's code still runs."""
+    outcomes: list[tuple[Attempt, Outcome]] = []
+    """Those of the attempt and of the other items of its batch. Empty until the attempt has ended."""
 
 
 class Slots:
@@ -63,6 +78,8 @@ class Slots:
         """Every attempt that was added and has not ended."""
         self.timed: set[Attempt] = set()
         """Attempts with a deadline, which the dispatcher enforces."""
+        self.delays: dict[Attempt, Delay] = {}
+        """Timed-out attempts whose outcome waits for their code to end. They stay in `timed` meanwhile."""
         self.deferred_per_slot = 1
         """How many jobs that wait for their start time count as one occupied slot."""
         self._deferred: set[Attempt] = set()
@@ -157,7 +174,15 @@ class Slots:
         """Return the attempts that are in flight or whose outcome has not been taken."""
         with self._lock:
             items = (item for attempt in self.in_flight for item in attempt.others)
-            return [*self.in_flight, *items, *(attempt for attempt, _ in self._outcomes)]
+            attempts = [*self.in_flight, *items, *(attempt for attempt, _ in self._outcomes)]
+            if self.delays:
+                attempts += self._delayed()
+            return attempts
+
+    def delayed(self) -> list[Attempt]:
+        """Return the ended attempts whose outcome is delayed. Their jobs are still claimed."""
+        with self._lock:
+            return self._delayed()
 
     def held(self) -> int:
         """Return how many jobs are in flight or have an outcome that has not been taken. A batch's call counts as one."""
@@ -257,6 +282,30 @@ class Slots:
             self.start([next_attempt])
         self.wakeup.notify()
         return reassigned
+
+    def delay_outcome(self, attempt: Attempt, until: float) -> None:
+        """Keep the coming outcome of an overdue attempt until `end_delay`. Only the first call counts."""
+        with self._lock:
+            if attempt in self.in_flight:
+                self.delays.setdefault(attempt, Delay(until))
+
+    def end_delay(self, attempt: Attempt, gave_up: str | None = None) -> None:
+        """Let a delayed outcome be taken. `gave_up` is the reason, if the task's code still runs. Any thread may call this."""
+        with self._lock:
+            delay = self.delays.pop(attempt, None)
+            if delay is None or not delay.outcomes:
+                return
+            self.timed.discard(attempt)
+            self._outcomes += delay.outcomes
+        self.wakeup.notify()
+        if gave_up is not None:
+            log.warning(
+                "%s (job %s) is still running after its timeout, but %s: the attempt is recorded, and it can overwrite the "
+                "work of its retry, or of a later job with its key or sequence. Use isolated=True to have it killed",
+                attempt.job.task,
+                attempt.job.id,
+                gave_up,
+            )
 
     def cut_off(self, attempt: Attempt, outcome: Outcome) -> None:
         """End an attempt at a forced stop. Unless it is suspended, track it in `outliving` until its runner calls `end`."""
@@ -418,7 +467,11 @@ class Slots:
         """Return the attempts that may still write, including abandoned ones. The caller holds the lock."""
         items = (item for attempt in self.in_flight for item in attempt.others)
         ended = (attempt for attempt, _ in self._outcomes)
-        return [*self.in_flight, *items, *ended, *self._stuck, *self._blocking, *self.outliving, *self.still_claimed]
+        abandoned = (*self._stuck, *self._blocking, *self._delayed())
+        return [*self.in_flight, *items, *ended, *abandoned, *self.outliving, *self.still_claimed]
+
+    def _delayed(self) -> list[Attempt]:
+        return [attempt for delay in self.delays.values() for attempt, _ in delay.outcomes]
 
     def _reserved_slots(self) -> int:
         """Return how many slots the deferred jobs will need, rounded up."""
@@ -436,6 +489,8 @@ class Slots:
     def _end(self, attempt: Attempt, outcome: Outcome) -> bool:
         """Move an attempt from in flight to ended. The caller holds the lock, so no thread finds it in neither."""
         if attempt.deadline is not None:
+            if attempt in self.delays:
+                return self._end_delayed(attempt, outcome)
             self.timed.discard(attempt)
         if attempt not in self.in_flight:
             return False
@@ -445,6 +500,15 @@ class Slots:
         self._outcomes.append((attempt, outcome))
         if attempt.batch is not None:
             self._outcomes += end_batch(attempt, outcome)
+        return True
+
+    def _end_delayed(self, attempt: Attempt, outcome: Outcome) -> bool:
+        """Like `_end`, but keep the outcomes in the attempt's delay."""
+        self.wakeup.notify()  # the dispatcher checks whether the task's code has ended
+        if attempt not in self.in_flight:
+            return False
+        self.in_flight.remove(attempt)
+        self.delays[attempt].outcomes = [(attempt, outcome), *end_batch(attempt, outcome)]
         return True
 
 

@@ -294,7 +294,7 @@ class Worker(Generic[AppT]):
         With `math.inf`, running jobs finish undisturbed: `should_stop` stays false.
         """
         if not self._stopping.is_set():
-            running = len(self._slots.in_flight) - self._slots.waiting
+            running = len(self._slots.in_flight) - self._slots.waiting + len(self._slots.delayed())
             hint = "; press Ctrl+C, or send SIGTERM after 5 s, to release them immediately" if self._signals else ""
             if hint and any(task.at_most_once for task in self.app.tasks.values()):
                 hint += " (started at-most-once jobs fail instead)"

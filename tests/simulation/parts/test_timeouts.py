@@ -3,10 +3,14 @@
 from unittest.mock import Mock
 
 import pytest
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.execution.attempt import TIMED_OUT
-from rota.model import Again, Failed
+from rota.execution.attempt_error import StepTimeout
+from rota.execution.batches.call import BatchCall
+from rota.model import SUCCEEDED, Again, Failed, Snoozed
+from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
 from rota.worker.dispatch.timeouts import ALL_BLOCKED_TIMEOUT, Timeouts
 
 
@@ -76,3 +80,68 @@ def test_a_slow_retry_policy_decides_once_for_each_job_while_it_returns_in_time(
             worker.sleep(seconds)
             timeouts.end_overdue()
     assert ([outcome.wait for _, outcome in worker.slots.take_outcomes()], len(calls)) == ([77 * SECOND] * 3, 3)
+
+
+def hold_in_sequence(worker):
+    """Return a started attempt of a job in a sequence."""
+    [attempt] = worker.hold()
+    attempt.job = replace(attempt.job, sequence="account")
+    worker.slots.start_timer(attempt)
+    return attempt
+
+
+@pytest.mark.parametrize(("timeout", "limit"), [(1, 60), (90, 90)])
+def test_a_sequence_waits_for_the_longer_of_the_timeout_and_a_minute(parts, caplog, timeout, limit):
+    worker = parts(timeout=timeout)
+    timeouts, hung = Timeouts(worker.slots), hold_in_sequence(worker)
+    following = worker.hold()
+    assert (state_after(worker, timeouts, timeout), worker.started) == ([], following)
+    assert (state_after(worker, timeouts, limit - 0.1), hung in worker.slots.unrecorded()) == ([], True)
+    assert (state_after(worker, timeouts, 0.1), worker.slots.timed) == ([Again], set())
+    assert f"later jobs have waited for {limit} s" in caplog.text
+
+
+def test_the_timeout_of_a_step_sets_the_limit_of_the_wait(parts):
+    worker = parts()
+    timeouts, hung = Timeouts(worker.slots), hold_in_sequence(worker)
+    hung.time_out(StepTimeout("the step timed out", is_saved=True, timeout=90 * SECOND))
+    assert [state_after(worker, timeouts, seconds) for seconds in (0, 89.9, 0.1)] == [[], [], [Snoozed]]
+
+
+def test_a_shutdown_ends_the_wait_at_its_deadline_with_the_timeout(parts, caplog):
+    worker = parts(timeout=1)
+    timeouts = Timeouts(worker.slots)
+    hold_in_sequence(worker)
+    state_after(worker, timeouts, 1)
+    worker.shutdown.begin(5)
+    for seconds, outcomes in (4.9, []), (0.1, [Again]):
+        worker.sleep(seconds)
+        worker.shutdown.step()
+        assert state_after(worker, timeouts, 0) == outcomes
+    assert "but the worker shuts down" in caplog.text
+
+
+def test_a_call_with_a_debounced_item_waits_and_its_late_results_count_for_no_item(parts):
+    worker = parts(timeout=1)
+    timeouts, [leader], [item] = Timeouts(worker.slots), worker.hold(), worker.claim()
+    item.job = replace(item.job, debounce_key="document")
+    call = BatchCall(leader)
+    call.others.append(item)
+    worker.slots.attach(call, [])
+    worker.slots.start_timer(leader)
+    assert (state_after(worker, timeouts, 1), worker.slots.unrecorded()) == ([], [leader, item])
+    call.outcomes[item.job.id] = SUCCEEDED
+    worker.slots.end(leader, SUCCEEDED)
+    assert state_after(worker, timeouts, 0.1) == [Again, Again]
+
+
+def test_a_job_that_waits_for_its_thread_frees_the_slot_of_its_queue(parts):
+    worker = parts(slots=2, timeout=1)
+    worker.slots.queue_slots, worker.slots.prefetch = {"default": 1}, 0
+    sources = (worker.app, worker.slots, worker.registration, worker.poller, worker.shutdown, worker.hooks, worker.requests)
+    fetcher = BoundedFetcher(*sources, list)
+    first, second = (replace(attempt.job, sequence=attempt.job.id) for attempt in worker.claim(2))
+    fetcher.begin([first], worker.id, {})
+    worker.slots.start_timer(fetcher.own_attempt)
+    assert state_after(worker, Timeouts(worker.slots), 1) == []
+    assert fetcher.begin([second], worker.id, {}) == []

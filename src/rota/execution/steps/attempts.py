@@ -213,6 +213,7 @@ class StepAttempts:
             yield
             return
         run, lock, ended = self._run, threading.Lock(), threading.Event()
+        timeout = options.timeout
 
         def expire() -> None:
             with lock:
@@ -225,9 +226,9 @@ class StepAttempts:
                 self._journal.flush()
                 is_saved = True
             if not run.client.app.eager:
-                run.attempt.time_out(StepTimeout(str(error), is_saved))
+                run.attempt.time_out(StepTimeout(str(error), is_saved, timeout))
 
-        timer = threading.Timer(min(options.timeout / SECOND, threading.TIMEOUT_MAX), copy_context().run, [expire])
+        timer = threading.Timer(min(timeout / SECOND, threading.TIMEOUT_MAX), copy_context().run, [expire])
         timer.name, timer.daemon = "rota-step-timeout", True
         timer.start()
         try:

@@ -177,7 +177,7 @@ class BoundedFetcher(Fetcher):
         """A job has its queue's slot until its outcome is taken, because one that missed its start time may get another."""
         if self._slots.in_flight.issuperset(self._occupants):
             return self._occupants
-        unrecorded = set(self._slots.unrecorded())
+        unrecorded = set(self._slots.unrecorded()).difference(self._slots.delayed())
         return [each for each in self._occupants if each in unrecorded]
 
     def _spare(self) -> int:

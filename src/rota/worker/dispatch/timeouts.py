@@ -2,6 +2,9 @@
 
 The task's retry policy decides what happens next. The policy may be a user function that blocks, so each call runs in its own
 thread and the dispatcher never waits.
+
+In a sequence or a debounce, the outcome is delayed while the task's code still runs. The job stays running in the store, which
+therefore starts no later job on any worker. Nothing that the code returns or raises meanwhile changes the outcome.
 """
 
 from __future__ import annotations
@@ -12,15 +15,17 @@ from collections.abc import Callable
 
 from msgspec import Struct
 
-from rota._utils.clock import Micros, monotonic
-from rota.execution.attempt import TIMED_OUT, Attempt
+from rota._utils.clock import SECOND, Micros, monotonic
+from rota.execution.attempt import LOST, TIMED_OUT, Attempt
 from rota.execution.outcomes import conclude, timed_out
+from rota.execution.stacks import jobs_in_executors
 from rota.model import Outcome
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial
 from rota.rules.retry.policies import never
+from rota.rules.workers.timeouts import delay_limit, is_ordered
 from rota.worker import primitives
-from rota.worker.slots import Slots
+from rota.worker.slots import Delay, Slots
 
 log = logging.getLogger("rota")
 
@@ -34,6 +39,8 @@ _THREAD_RETRY = 1.0
 """Seconds before trying again after a thread could not be started."""
 _STALL_CHECK = 0.05
 """Seconds between checks of an overdue job whose event loop is running other code."""
+_DELAY_CHECK = 0.1
+"""Seconds between checks of whether the code of a job with a delayed outcome has ended."""
 
 
 class _PolicyCall(Struct, frozen=True):
@@ -57,15 +64,21 @@ class Timeouts:
             return
         now = monotonic()
         for attempt in list(self._slots.timed):
+            if (delay := self._slots.delays.get(attempt)) is not None and delay.outcomes:
+                self._check_delay(attempt, delay, now)
+                continue
             if attempt.deadline is None or now < attempt.deadline:
                 continue
             if self.is_stalled(attempt):
                 attempt.extend_deadline(now + _STALL_CHECK)
                 continue
             stoppable = attempt.task.is_coroutine or attempt.task.isolated or attempt.cancel is not None
+            if attempt.stop != LOST and any(is_ordered(each.job) for each in (attempt, *attempt.others)):
+                self._slots.delay_outcome(attempt, now + _delay_limit(attempt))  # first, because an interruption may end it
             if not attempt.interrupted:
                 attempt.interrupt(TIMED_OUT)
                 if not attempt.interrupted:  # it has just claimed its end, which has moved its deadline
+                    self._slots.end_delay(attempt)
                     continue
                 if stoppable:
                     attempt.extend_deadline(now + _INTERRUPT_GRACE)
@@ -82,6 +95,20 @@ class Timeouts:
             f"every slot ({slots}) is held by a job that is still running after its timeout: "
             "the worker exits so that it can be restarted"
         )
+
+    def _check_delay(self, attempt: Attempt, delay: Delay, now: float) -> None:
+        """Record a delayed outcome if the task's code has ended, or the delay has reached its limit."""
+        if now >= delay.check_at:
+            if not self._is_running(attempt):
+                self._slots.end_delay(attempt)
+            elif now >= delay.until:
+                self._slots.end_delay(attempt, gave_up=f"later jobs have waited for {_delay_limit(attempt):g} s")
+            delay.check_at = now + _DELAY_CHECK
+        attempt.extend_deadline(delay.check_at)
+
+    def _is_running(self, attempt: Attempt) -> bool:
+        """Return whether the task function still runs, or a thread that it has started with `asyncio.to_thread`."""
+        return attempt in self._slots.in_process() or (attempt.task.on_loop and attempt.job.id in jobs_in_executors())
 
     def _abandon(self, attempt: Attempt) -> None:
         """Arrange to record the attempt as failed and reassign its slot, so that hung jobs do not use up the worker.
@@ -111,15 +138,19 @@ class Timeouts:
         self._record(attempt, conclude(attempt, timed_out(attempt)))
 
     def _record(self, attempt: Attempt, outcome: Outcome) -> None:
+        if attempt in self._slots.delays:
+            effect = f"Its job stays running for up to {_delay_limit(attempt):g} s more, so that later jobs keep their order"
+        else:
+            effect = "It can overwrite the work of its retry, or of a later job with its key"
         reassigned = self._slots.abandon(attempt, outcome)
         if reassigned is None:
             return
         log.error(
-            "%s (job %s) is still running after its timeout and cannot be stopped; %s. It can overwrite the work of its "
-            "retry, or of a later job with its key or sequence. Use isolated=True to have it killed",
+            "%s (job %s) is still running after its timeout and cannot be stopped; %s. %s. Use isolated=True to have it killed",
             attempt.job.task,
             attempt.job.id,
             "its slot is reassigned" if reassigned else "too many jobs are hung, so it keeps its slot",
+            effect,
         )
 
 
@@ -131,6 +162,12 @@ class _TimedOutPolicy:
             f"the retry function did not return within {_POLICY_TIMEOUT:g} s; using the default policy's delay",
             fallback=Polynomial().wait(attempt, error, dice),
         )
+
+
+def _delay_limit(attempt: Attempt) -> float:
+    """Return for how many seconds the outcome of this overdue attempt may be delayed."""
+    timeout = attempt.timeout if attempt.step_timeout is None else attempt.step_timeout.timeout
+    return delay_limit(timeout or 0) / SECOND
 
 
 def _default_outcome(attempt: Attempt) -> Outcome:

@@ -1,0 +1,99 @@
+"""In a sequence or a debounce, the next job waits for code that has outlived its timeout."""
+
+from __future__ import annotations
+
+import asyncio
+import sqlite3
+import threading
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from rota import Rota
+from rota.model import State
+from rota.worker import Worker
+from support.patience import PATIENCE
+from support.workers import eventually, working
+from worker.timers import StartTimeout
+
+
+def await_delay(worker: Worker[Rota]) -> None:
+    """Wait until the dispatcher has found that a timed-out job's code still runs."""
+    eventually(lambda: any(delay.check_at for delay in list(worker._slots.delays.values())))
+
+
+@pytest.mark.parametrize("kind", ["sync", "to_thread"])
+def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: StartTimeout, kind: str) -> None:
+    go, saved = threading.Event(), []
+
+    def save(version: int) -> None:
+        if version == 1:
+            start_timeout()
+            go.wait(PATIENCE)
+        saved.append(version)
+
+    async def save_in_thread(version: int) -> None:
+        await asyncio.to_thread(save, version)
+
+    task = app.task(save if kind == "sync" else save_in_thread, key="document", replace=True, timeout=0.01)
+    other = app.task(lambda: None, name="other")
+    with working(app, concurrency=1) as worker:
+        older = task.enqueue(1)
+        await_delay(worker)
+        newer = task.enqueue(2)
+        assert other.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+        assert (older.refresh().status, saved) == (State.RUNNING, [])
+        go.set()
+        assert newer.wait(PATIENCE).status is State.SUCCEEDED
+    assert saved == [1, 2]
+
+
+def test_a_late_transaction_is_rolled_back_and_a_burst_waits_for_the_sequence(
+    tmp_path: Path, start_timeout: StartTimeout
+) -> None:
+    go, events, path = threading.Event(), [], tmp_path / "shop.db"
+    with Rota(f"sqlite:///{path}") as app:
+
+        @app.transaction
+        def db() -> Iterator[sqlite3.Connection]:
+            with closing(sqlite3.connect(path, timeout=PATIENCE)) as connection, connection:
+                yield connection
+
+        @app.task(timeout=0.01, max_attempts=1)
+        def pay(amount: int) -> None:
+            connection = db.get()
+            if amount == 1:
+                start_timeout()
+                go.wait(PATIENCE)
+            connection.execute("insert into payments values (?)", [amount])
+
+        app.on_failure(lambda job, failure: events.append(failure.message))
+        first, second = (pay.using(sequence="account").enqueue(amount) for amount in (1, 2))
+        with closing(sqlite3.connect(path, timeout=PATIENCE)) as connection:
+            connection.execute("create table payments (amount integer)")
+            with working(app, burst=True) as worker:
+                await_delay(worker)
+                assert events == []
+                go.set()
+                assert worker.wait(PATIENCE)
+            assert connection.execute("select amount from payments").fetchall() == [(2,)]
+        assert (first.refresh().status, second.refresh().status) == (State.FAILED, State.SUCCEEDED)
+        assert events == ["timed out after 0.01 s"]
+
+
+def test_a_cancellation_during_the_wait_prevents_the_retry(app: Rota, start_timeout: StartTimeout) -> None:
+    go = threading.Event()
+
+    @app.task(timeout=0.01)
+    def post() -> None:
+        start_timeout()
+        go.wait(PATIENCE)
+
+    with working(app) as worker:
+        job = post.using(sequence="account").enqueue()
+        await_delay(worker)
+        assert job.cancel() is State.RUNNING
+        go.set()
+        assert job.wait(PATIENCE).status is State.CANCELLED
