@@ -1,12 +1,14 @@
 """The thresholds and figures behind the reports of hung jobs, failing tasks and backlogs."""
 
+from types import SimpleNamespace
+
 import pytest
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.admin.counts import due_counts
 from rota.admin.health.problems.failures import Period, TaskHealth, Usual, failing_task
-from rota.admin.health.problems.hangs import has_moved, is_overlong
+from rota.admin.health.problems.hangs import has_moved, is_overlong, overlong_jobs
 from rota.model import Activity, Count, JobRow, LimitRow, State
 from rota.rules.limits.forecasts import time_to_admit
 from rota.rules.limits.sizes import read_size
@@ -32,6 +34,13 @@ HOUR = 3_600 * SECOND
 def test_a_job_hangs_after_a_long_time_without_progress_in_this_attempt(ran, progress, hangs):
     job = JobRow("id", "ship", "goods", State.RUNNING, 0, 0, 0, 1, 0, 5, args="{}", claimed_at=NOW - ran, progress=progress)
     assert is_overlong(job, None, None, NOW) is hangs
+
+
+def test_a_job_that_runs_past_its_timeout_in_a_sequence_is_reported_with_the_wait():
+    job = JobRow("id", "ship", "goods", State.RUNNING, 0, 0, 0, 1, 0, 5, args="{}", claimed_at=NOW - HOUR - 90 * SECOND)
+    tasks = {"ship": SimpleNamespace(timeout=HOUR)}
+    [plain], [ordered] = (overlong_jobs([each], tasks, {}, NOW) for each in (job, replace(job, sequence="order")))
+    assert ["later jobs wait for its thread" in each.text for each in (plain, ordered)] == [False, True]
 
 
 def test_a_queue_whose_jobs_were_only_released_or_lost_has_not_moved():

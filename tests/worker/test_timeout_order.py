@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from rota import Rota
+from rota.admin.stacks import fetch_stack
 from rota.model import State
 from rota.worker import Worker
 from support.patience import PATIENCE
@@ -97,3 +98,24 @@ def test_a_cancellation_during_the_wait_prevents_the_retry(app: Rota, start_time
         assert job.cancel() is State.RUNNING
         go.set()
         assert job.wait(PATIENCE).status is State.CANCELLED
+
+
+@pytest.mark.parametrize("kind", ["sync", "to_thread"])
+def test_a_job_that_waits_for_its_thread_has_a_stack(app: Rota, start_timeout: StartTimeout, kind: str) -> None:
+    go = threading.Event()
+
+    def call_the_bank() -> None:
+        start_timeout()
+        go.wait(PATIENCE)
+
+    async def pay() -> None:
+        await asyncio.to_thread(call_the_bank)
+
+    task = app.task(call_the_bank if kind == "sync" else pay, timeout=0.01, max_attempts=1)
+    with working(app) as worker:
+        job = task.using(sequence="account").enqueue()
+        await_delay(worker)
+        try:
+            assert "in call_the_bank" in fetch_stack(app.store, job.id, PATIENCE / 4, app.now).text
+        finally:
+            go.set()

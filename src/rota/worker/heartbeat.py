@@ -185,7 +185,7 @@ class Heartbeat:
             self._hooks.lost(notice)
         if rescue:
             self._rescue(now)
-        self._stacks.step(self._registration.id, list(self._slots.in_flight))
+        self._stacks.step(self._registration.id, list(self._slots.in_flight), self._slots.delayed())
         self._stopping.wait(min(_BUSY_INTERVAL, self._interval, max(0.01, self._rescue_at - now)))
         if not self._stopping.is_set():
             for each in self._limit_changes:

@@ -30,17 +30,20 @@ class StackRequests:
         self._next_at = 0.0
         self._served: stacks.StackRequest | None = None
 
-    def step(self, worker: str, attempts: Sequence[Attempt]) -> None:
-        if self._table is None or monotonic() < self._next_at or not any(each.took >= _MIN_AGE for each in attempts):
+    def step(self, worker: str, in_flight: Sequence[Attempt], delayed: Sequence[Attempt]) -> None:
+        """Reply to the last request. `delayed` are the timed-out attempts whose jobs stay running until their threads end."""
+        if self._table is None or monotonic() < self._next_at:
+            return
+        if not delayed and not any(each.took >= _MIN_AGE for each in in_flight):
             return
         self._next_at = monotonic() + _INTERVAL
         try:
             now, wanted = stacks.last_request(self._table, worker, self._now())
             if wanted is None or wanted == self._served:
                 return
-            for attempt in attempts:
+            for attempt in (*(each for each in in_flight if each.ended is None), *delayed):
                 job = next((each.job for each in (attempt, *attempt.others) if each.job.id == wanted.job), None)
-                if job is not None and attempt.ended is None and (text := current_stack(attempt)) is not None:
+                if job is not None and (text := _stack_text(attempt)) is not None:
                     stacks.reply(self._table, stacks.Stack(wanted.job, job.claim, now, text))
                     self._served = wanted
         except StoreUnavailable:
@@ -48,3 +51,11 @@ class StackRequests:
         except StoreError as error:  # a full store, or a role without the grant
             log.debug("cannot reply to requests for stacks: %s", error)
             self._next_at = monotonic() + _ERROR_INTERVAL
+
+
+def _stack_text(attempt: Attempt) -> str | None:
+    """Return the attempt's current stack, or the one at its timeout if only a thread that it started is left."""
+    text = current_stack(attempt)
+    if text is None and attempt.ended is not None and attempt.stack_sample is not None:
+        return f"{attempt.stack_sample.stack.text}\n  (as of its timeout)"
+    return text

@@ -24,6 +24,7 @@ from rota.rules.explain.phrases import format_duration, format_runtime
 from rota.rules.history.rollup import OTHER
 from rota.rules.logs import lines_of
 from rota.rules.queues.pauses import is_paused
+from rota.rules.workers.timeouts import delay_limit
 from rota.stores.base import Feature, Store, supports
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews, whole_call
@@ -106,6 +107,8 @@ def overlong_jobs(
     for job, number in _groups(jobs):
         if (timeout := timeout_of(job, tasks.get(job.task))) is not None:
             norm = f"although its timeout is {format_duration(timeout)}"
+            if job.sequence is not None or job.debounce_key is not None:
+                norm += f" (later jobs wait for its thread for up to {format_duration(delay_limit(timeout))} after that)"
         elif (time := usual.get(job.task)) is None:
             norm = "and the history has no success of that task to compare it with"
         else:
