@@ -63,7 +63,7 @@ def test_the_key_cancels_a_job_that_waits_for_its_retry(app):
     app.drain()
     [job] = app.jobs(task=reindex, key="document")
     assert job.key == job.to_dict()["key"] == "document"
-    assert list(app.jobs(search="document")) == [job]
+    assert list(app.jobs(search="document")) == list(app.jobs(search="key=document")) == [job]
     job.cancel()
     drain_through(app, minutes=10)
     assert keys == ["document"]
@@ -97,6 +97,14 @@ def test_a_retry_of_an_older_job_that_has_succeeded_warns(app, caplog):
     assert first.retry().status == "queued"
     [warning] = caplog.messages
     assert f"older arguments run after those of job {last.id}" in warning
+
+
+def test_a_later_call_that_was_cancelled_before_its_start_causes_no_warning(app, caplog):
+    reindex = declare(app)
+    first = reindex.enqueue(1)
+    drain_through(app, seconds=10)
+    reindex.enqueue(2).cancel()
+    assert (first.retry().status, caplog.messages) == ("queued", [])
 
 
 def test_a_retry_revives_the_followers_that_a_successor_has_inherited(app):

@@ -8,7 +8,7 @@ from itertools import chain, islice, takewhile
 from rota._utils.clock import Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import UNFINISHED, Filter, JobRow
+from rota.model import UNFINISHED, Filter, JobRow, State
 from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
 from rota.rules.tenants import prefix_of, scoped_name
@@ -62,10 +62,12 @@ def holder_of(store: Store, task: str, key: str | None) -> JobRow | None:
 
 
 def later_call(store: Store, job: JobRow) -> JobRow | None:
-    """Return a debounced job with this job's key and newer arguments, if one is stored."""
+    """Return a stored debounced job with this job's key and newer arguments, unless it was cancelled before its start."""
     if job.debounce_key is None:
         return None
     for row in store.find(Filter(task=job.task, key=job.debounce_key), _NEWEST):
+        if row.state is State.CANCELLED and row.claim == 0:
+            continue
         if row.debounce_key is not None and (row.created_at, row.id) > (job.created_at, job.id):
             return row
     return None

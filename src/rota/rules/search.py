@@ -26,7 +26,7 @@ _ID = re.compile(r"""(?:(\w+)["']?\s?[=:]\s?["']?)?\b([0-9a-f]{8}(?:-[0-9a-f]{4}
 _ID_SUFFIX = re.compile(r"\[[0-9a-f-]{6,36}]|(?![0-9]+$)[0-9a-f-]{6,36}")
 """Digits alone need a log line's brackets: an order number must not select a job whose id happens to end in it."""
 _LOG_LINE = re.compile(r"""(?:^|(?<!":)(?<!=)\s)\[([0-9a-f]{6})(?:, [^][]*)?]\s*$""")
-_FIELDS = {"id": "id", "task": "task", "queue": "queue", "key": "key", "sequence": "sequence", "status": "state"}
+_FIELDS = {"id": "id", "task": "task", "queue": "queue", "key": "given_key", "sequence": "sequence", "status": "state"}
 
 
 class Hidden(str):
