@@ -110,6 +110,36 @@ def test_a_session_setting_ends_with_its_job(postgres_server: PostgresServer, fo
     assert len(set(backends.split())) == 1
 
 
+STOPPED = """
+import gc, threading, time
+from shop.tasks import query, run
+call_command("migrate", verbosity=0)
+gc.disable()  # a collection would close the connections too
+hooked = threading.Event()
+app.on_success(lambda job, result: (query("select 1"), hooked.set()))
+
+@app.resource
+def settings():
+    yield query("select 1")
+
+with app.beside():
+    run.enqueue("select 1")
+    assert hooked.wait(60)
+app.close()
+others = "select count(*) from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid()"
+give_up_at = time.monotonic() + 30
+while query(others):
+    assert time.monotonic() < give_up_at, query(others)
+    time.sleep(0.02)
+"""
+
+
+@pytest.mark.slow
+def test_a_stopped_worker_keeps_no_connection(postgres_server: PostgresServer, folder: Path) -> None:
+    with postgres_server.database() as url:
+        python(folder, "-c", SET_UP + STOPPED, DATABASES={"default": database_of(url, CONN_MAX_AGE=None)})
+
+
 MODELS = """
 from django_tenants.models import DomainMixin, TenantMixin
 

@@ -101,7 +101,7 @@ def unwind(error: BaseException, number: int) -> NoReturn:
     def hook(unraisable: sys.UnraisableHookArgs) -> None:
         if getattr(unraisable.exc_value, "_rota_repeat", None) is hook:
             sys.unraisablehook = previous
-            _repeat(number)
+            repeat(number)
         else:
             previous(unraisable)
 
@@ -115,7 +115,7 @@ def acknowledge(number: int) -> None:
     _unhandled.pop(number, None)
 
 
-def _repeat(number: int) -> None:
+def repeat(number: int) -> None:
     """Send a signal to this process until its handler acknowledges it. A handler that has replaced that one gets it once.
 
     Once is not enough: this thread often gets to run just as the main thread is about to block. A signal at that moment

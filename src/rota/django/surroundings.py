@@ -5,12 +5,12 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
-from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, contextmanager
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
 from contextvars import Context
 from typing import Any
 
 from asgiref.sync import AsyncToSync, SyncToAsync, sync_to_async
-from django.db import DatabaseError, connections
+from django.db import DatabaseError, Error, connections
 
 from rota._utils.loops import running_loop
 from rota.app import Rota
@@ -89,6 +89,10 @@ class DjangoSurroundings(Surroundings):
                     run(stack.aclose(), entered_in)
                 except Exception:
                     log.exception("the connections of the async hooks of job %s (%s) were not closed", job.id, job.task)
+
+    def thread_ends(self) -> None:
+        with suppress(Error):  # the server closes a connection that is broken
+            connections.close_all()
 
     def caller(self) -> Caller:
         return CallerState(active_tenants(), is_known=running_loop() is None).applied

@@ -33,6 +33,10 @@ class Burst:
         """Receives each change of state: `busy`, `idle` or `done`."""
         self.on_expired: Callable[[Promoted], object] = lambda _promoted: None
 
+    @property
+    def is_done(self) -> bool:
+        return self._state == "done"
+
     def step(
         self, store: Store, idle: bool, claim: Callable[[], None], skipped: Mapping[str, Sequence[str]] | None = None
     ) -> None:

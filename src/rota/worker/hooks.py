@@ -147,6 +147,7 @@ class HookThread:
                 self._unfinished.pop()
                 self._called_at = 0.0
                 self._check_caught_up()
+        self._app._hooks.surroundings.thread_ends()
 
     def _check_caught_up(self) -> None:
         """Wake the dispatcher if it waited for the backlog, and log how many outcomes were dropped."""

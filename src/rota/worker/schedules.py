@@ -74,6 +74,7 @@ class Scheduler:
             self._loop()
         except BaseException as error:  # noqa: BLE001  # a worker that kept running would silently skip its schedules
             self._fail(f"periodic jobs cannot be enqueued, so the worker exits: {kind_and_message(error)}")
+        self._app._hooks.surroundings.thread_ends()
 
     def _loop(self) -> None:
         backoff = Backoff(self._stopping)

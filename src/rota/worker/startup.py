@@ -48,6 +48,7 @@ def join_store(
     joining: Callable[[Store], AbstractContextManager[object]] = nullcontext,
     *,
     burst: bool = False,
+    on_failure: Callable[[], None] = lambda: None,
 ) -> Joined | None:
     """Open a dedicated store and channel and register the worker, with retries. Return `None` if it is stopped first.
 
@@ -81,6 +82,7 @@ def join_store(
                 store.close()
             if not _is_retried(error, burst):
                 raise
+            on_failure()
             registration.activate(registration.new_row())  # the join may have succeeded although its reply was lost
             backoff.log_and_wait("the store is unavailable", error)
         except BaseException:

@@ -186,6 +186,7 @@ class Worker(Generic[AppT]):
         self._on_request: Callable[[str], None] = lambda _request: None
         """Tells a supervisor or restarter of a request, before the worker obeys it."""
         self._joining: Callable[[Store], AbstractContextManager[object]] = nullcontext
+        self._join_failed = primitives.event()
         self._dismissed = False
         self._store: Store | None = None
         self._heartbeat: Heartbeat | None = None
@@ -263,7 +264,9 @@ class Worker(Generic[AppT]):
             self._environment = self.app._runtime.acquire()
             self._owns_environment = True
             self._environment.inherit(inherited(self.app._propagator or ()))
+            self._environment.on_thread_end = self.app._hooks.surroundings.thread_ends
         self._threads.context = self._environment.context
+        self._threads.on_thread_end = self.app._hooks.surroundings.thread_ends
         if self._owns_environment:  # an embedded worker has its own guard, which outlives restarts
             self._rerun_guard.install()
         if not self._threads.submit(self._dispatch):
@@ -303,11 +306,19 @@ class Worker(Generic[AppT]):
                 log.info("stopping: %d running, with %s to finish%s", running, limit, hint)
             self.liveness.stopping()
         self._release_in = handback_in
+        is_first = not self._stopping.is_set()
         self._stopping.set()
+        if is_first and self.burst is not None and not self.burst.is_done and self._is_store_unavailable():
+            self._exit("the burst was stopped while the store was unavailable")  # or its caller would take the jobs for done
         if self._dispatcher is not None:
             self._dispatcher.stop(handback_in)
         if self._started:
             self._watchdog.begin(handback_in)
+
+    def _is_store_unavailable(self) -> bool:
+        if self._dispatcher is None:
+            return self._store is None and self._join_failed.is_set()
+        return not self._dispatcher.connected
 
     def _obey(self, request: str) -> None:
         """Carry out an operator's request, unless the request is unknown or done. Every heartbeat repeats the last request."""
@@ -442,7 +453,14 @@ class Worker(Generic[AppT]):
             return None
         if self._prestart:
             self._threads.children.prestart(self._prestart, list(self.app.tasks.values()), self._stopping)
-        joined = join_store(self.app, self._registration, self._stopping, self._joining, burst=self.burst is not None)
+        joined = join_store(
+            self.app,
+            self._registration,
+            self._stopping,
+            self._joining,
+            burst=self.burst is not None,
+            on_failure=self._join_failed.set,
+        )
         if joined is None:
             return None
         store, channel, limit_changes = joined

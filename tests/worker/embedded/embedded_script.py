@@ -24,7 +24,7 @@ def serve() -> None:
 
 
 async def serve_in_loop() -> None:
-    async with app.beside(queues=["mail"], shutdown_timeout=0.1):
+    async with app.beside(queues=["mail"], shutdown_timeout=600 if "patient" in WORDS else 0.1):
         await asyncio.sleep(60)
 
 

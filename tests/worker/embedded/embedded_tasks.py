@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import threading
 import time
@@ -26,3 +27,11 @@ def linger(seconds: float) -> None:
             asked = True
             print("a body was asked to stop", flush=True)
         pause.wait(0.02)
+
+
+@app.task(name="charge", queue="mail", at_most_once=True)
+async def charge() -> None:
+    print("a charge has begun", flush=True)
+    while not current_job().should_stop:  # noqa: ASYNC110
+        await asyncio.sleep(0.02)
+    await asyncio.sleep(0.1)

@@ -71,6 +71,18 @@ def test_a_terminated_script_releases_its_running_jobs(
 
 
 @on_sqlite
+@pytest.mark.slow
+def test_sigterm_gives_an_async_job_on_the_programs_loop_its_shutdown_timeout(programs: Programs) -> None:
+    with Rota(programs.url) as app:
+        job = app.named("charge").using(queue="mail").enqueue()
+        program = programs.script("embedded_script.py", "async", "patient")
+        program.has_said("a charge has begun")
+        program.send(signal.SIGTERM)
+        assert program.ended() == 143
+        assert job.refresh().status is State.SUCCEEDED
+
+
+@on_sqlite
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.slow
 def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Signals) -> None:

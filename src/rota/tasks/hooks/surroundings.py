@@ -26,6 +26,9 @@ class Surroundings:
         """Provide the function with which this thread runs the job's async hooks."""
         return nullcontext(run)
 
+    def thread_ends(self) -> None:
+        """Close what jobs and hooks have left open in this thread, which is one of a worker's and is about to end."""
+
     def caller(self) -> Caller:
         """Capture the caller's state for `on_enqueue` hooks that run in another thread."""
         return nullcontext

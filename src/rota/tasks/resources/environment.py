@@ -59,6 +59,8 @@ class Environment:
         """The asyncio tasks of workers' jobs."""
         self.on_end: list[Callable[[], None]] = []
         """Called on the loop if its owner ends it while resources are open."""
+        self.on_thread_end: Callable[[], None] = lambda: None
+        """Called last in a thread that has opened and closed synchronous resources."""
         self.inherit(inherited())
         self._holders: list[ResourceHolder] = []
         """The holders close in reverse order. The list is replaced, never changed, so that any thread may read it."""
@@ -204,7 +206,7 @@ class Environment:
             raise ResourceError("resources cannot open, because their worker has stopped or their app is closed")
         context = self.context.copy()
         context.run(_in_resource.set, tuple(resources))
-        holder = ResourceHolder(self.events.get(), context, resources, self.values, self._loop_ends)
+        holder = ResourceHolder(self.events.get(), context, resources, self.values, self._loop_ends, self.on_thread_end)
         at = self._holder_position(resources)
         self._holders = [*self._holders[:at], holder, *self._holders[at:]]
         return holder

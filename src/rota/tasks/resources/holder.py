@@ -41,6 +41,7 @@ class ResourceHolder:
         resources: Sequence[Resource[Any]],
         values: dict[Resource[Any], Any],
         on_cancel: Callable[[], Awaitable[None]],
+        on_thread_end: Callable[[], None],
     ) -> None:
         self.resources = resources
         self.settled = threading.Event()
@@ -48,6 +49,7 @@ class ResourceHolder:
         self.error: ResourceError | None = None
         self._values = values
         self._on_cancel = on_cancel
+        self._on_thread_end = on_thread_end
         self._exits: list[tuple[Resource[Any], Callable[[], Awaitable[object]]]] = []
         self._begun = False
         self._requested = False
@@ -170,6 +172,7 @@ class ResourceHolder:
                     future.set_result((call(), None))
                 except BaseException as error:  # noqa: BLE001  # as a value, because a future cannot carry StopIteration
                     future.set_result((None, error))
+        self._on_thread_end()
 
 
 def _start_error(resource: Resource[Any], cause: BaseException) -> ResourceError:

@@ -255,6 +255,7 @@ class EmbeddedWorker(Generic[AppT]):
         self._abort.clear()
         environment = self._environment = self.app._runtime.acquire(borrowed)
         environment.inherit(context)
+        environment.on_thread_end = self.app._hooks.surroundings.thread_ends
         environment.on_end.append(self._loop_ends)
         try:
             choice = choose_queues(self._options["queues"], self._options["exclude_queues"])
@@ -337,15 +338,17 @@ class EmbeddedWorker(Generic[AppT]):
             restarter.request_stop(0.0)
 
     def _install_sigterm(self) -> None:
-        if (
-            self._restarter is not None
-            and self._sigterm_handler is None
-            and threading.current_thread() is threading.main_thread()
-        ):
+        restarter, environment = self._restarter, self._environment
+        if restarter is None or threading.current_thread() is not threading.main_thread():
+            return
+        if self._sigterm_handler is None:
             self._sigterm_handler = SigtermHandler.acquire()
+        if self._sigterm_handler is not None and environment is not None and environment.borrowed:
+            self._sigterm_handler.on_programs_loop[self] = (restarter, self._shutdown_timeout)
 
     def _uninstall_sigterm(self) -> None:
         if self._sigterm_handler is not None and threading.current_thread() is threading.main_thread():
+            self._sigterm_handler.on_programs_loop.pop(self, None)
             self._sigterm_handler.release()
             self._sigterm_handler = None
 

@@ -43,6 +43,7 @@ class Threads:
         """Each thread and each job runs in a copy of this context. A thread's own copy gains variables while it dispatches."""
         self.delegate: Callable[[Callable[[], Outcome]], Outcome] | None = None
         """Makes the call that runs a job in another thread, and waits for it."""
+        self.on_thread_end: Callable[[], None] = lambda: None
 
     def start(self, attempts: Sequence[Attempt]) -> None:
         """Run these attempts, which have slots."""
@@ -98,8 +99,9 @@ class Threads:
     def _work(self) -> None:
         while (work := self._inbox.get()) is not None:
             if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work)):
-                return
+                break
             self._idle.append(None)
+        self.on_thread_end()
 
     def _dispatch(self, dispatch: Dispatch) -> Attempt | None:
         """Dispatch until there is a job for this thread and another thread has taken over."""
