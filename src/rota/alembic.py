@@ -30,6 +30,8 @@ def _hide_tables(context: AutogenContext, _: UpgradeOps) -> PriorityDispatchResu
     """Keep Alembic from reading Rota's tables, and from logging that they were removed."""
     from alembic.util import PriorityDispatchResult
 
+    if not hasattr(context, "run_name_filters"):  # it is undocumented, and `_remove_operations` still protects the tables
+        return PriorityDispatchResult.CONTINUE
     is_included = context.run_name_filters
 
     def run_name_filters(name: str | None, type_: Any, parent_names: Any) -> bool:

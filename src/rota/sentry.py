@@ -9,6 +9,7 @@ from contextvars import copy_context
 from typing import Any
 from weakref import WeakSet
 
+from rota._introspection.private_parts import missing
 from rota._utils.text import safe_repr
 from rota.app import Rota
 from rota.codec.failures import task_traceback
@@ -25,10 +26,14 @@ from rota.tasks.redaction.values import REDACTED, Redactor
 try:
     import sentry_sdk
     from sentry_sdk import new_trace  # noqa: F401  # not before version 3
+except ImportError as error:
+    raise DriverMissing("the Sentry integration needs sentry-sdk 3 or newer: pip install 'rota[sentry]'") from error
+try:
     from sentry_sdk.scope import add_global_event_processor
     from sentry_sdk.utils import event_from_exception
-except ImportError as missing:
-    raise DriverMissing("the Sentry integration needs sentry-sdk 3 or newer: pip install 'rota[sentry]'") from missing
+except ImportError as error:
+    _PARTS = "scope.add_global_event_processor or utils.event_from_exception"
+    raise missing(_PARTS, library="sentry-sdk", purpose="report failed jobs") from error
 
 __all__ = ["instrument"]
 

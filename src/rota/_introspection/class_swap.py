@@ -6,17 +6,39 @@ from contextlib import suppress
 from functools import cache
 from typing import Any, cast
 
+from rota._introspection.private_parts import with_version
+from rota.errors import ConfigError
+
 
 def observe(target: object, overrides: type) -> None:
-    """Give one object the methods of `overrides`, by making it an instance of a subclass of its class."""
-    if not hasattr(type(target), "_rota_class") and type(target) is target.__class__:  # a proxy would pass the assignment on
+    """Give one object the methods of `overrides`, by making it an instance of a subclass of its class.
+
+    It may have no effect. Where more than a warning depends on the overrides, call `require_observed` afterwards.
+    """
+    if _needs_swap(target):
         with suppress(TypeError):  # a class that cannot be extended
             target.__class__ = _subclass(cast(type, type(target)), overrides)
+
+
+def require_observed(target: object, library: str) -> None:
+    """Raise `ConfigError` if `observe` could not change the object's class."""
+    if _needs_swap(target):
+        name = type(target).__name__
+        raise ConfigError(
+            f"with {with_version(library)}, Rota cannot use a subclass of {name}, which it needs to see whether an "
+            f"@app.transaction commits: if the class is yours, allow subclasses; otherwise install a newer Rota, or an older "
+            f"version of {library}"
+        )
 
 
 def original(target: Any) -> Any:
     """Return what `super()` would in a method that `observe` has given to the object."""
     return super(target._rota_class, target)
+
+
+def _needs_swap(target: object) -> bool:
+    """A proxy would pass the assignment on."""
+    return not hasattr(type(target), "_rota_class") and type(target) is target.__class__
 
 
 @cache

@@ -13,7 +13,12 @@ from types import FrameType
 AVAILABLE = hasattr(signal, "pthread_kill")
 _REPEAT = 0.02
 """Seconds between signals until the exception has been raised."""
-_FRAGILE = {("logging", "handle"), ("multiprocessing.connection", "_send_bytes"), ("rota.execution.isolation.main", "send")}
+_FRAGILE = {
+    ("logging", "handle"),
+    ("multiprocessing.connection", "send"),
+    ("multiprocessing.connection", "send_bytes"),
+    ("rota.execution.isolation.main", "send"),
+}
 """The modules and functions in which a log handler would swallow the exception, or it would leave half a message in a pipe."""
 
 

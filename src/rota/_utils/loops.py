@@ -29,8 +29,8 @@ def running_loop() -> AbstractEventLoop | None:
     """Return the event loop that is running in this thread, if any."""
     if (asyncio := sys.modules.get("asyncio")) is None:
         return None
-    # A module that another thread is still importing lacks the function, and no loop can be running then.
-    loop: AbstractEventLoop | None = getattr(asyncio, "_get_running_loop", _none)()
+    # The private function is several times faster, because it does not raise.
+    loop: AbstractEventLoop | None = getattr(asyncio, "_get_running_loop", _public_running_loop)()
     return loop
 
 
@@ -286,8 +286,12 @@ def _close(loop: AbstractEventLoop) -> None:
         loop.close()
 
 
-def _none() -> None:
-    return None
+def _public_running_loop() -> AbstractEventLoop | None:
+    try:
+        loop: AbstractEventLoop = sys.modules["asyncio"].get_running_loop()
+    except (AttributeError, RuntimeError):  # a module that another thread is still importing lacks the function
+        return None
+    return loop
 
 
 caller_loop = CallerLoop()

@@ -9,6 +9,7 @@ from typing import Any
 from asgiref.sync import SyncToAsync, ThreadSensitiveContext, sync_to_async
 from django.db import connections
 
+from rota._introspection.private_parts import require
 from rota.django import sandbox
 from rota.django.job_state import SessionWatcher
 from rota.django.transactions import in_transaction
@@ -39,6 +40,7 @@ def recycled_connections() -> Iterator[None]:
 @asynccontextmanager
 async def own_thread(watcher: SessionWatcher) -> AsyncIterator[None]:
     """Give the block its own thread for ORM calls. Otherwise all async jobs would wait for one thread."""
+    require(SyncToAsync, "context_to_thread_executor", library="asgiref", purpose="close the connections of an async job")
     async with ThreadSensitiveContext() as context:
         try:
             yield

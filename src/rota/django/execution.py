@@ -17,7 +17,7 @@ from rota.codec.json_values import check_size
 from rota.django.codec import JsonSignature
 from rota.django.framework import TaskContext, has_routine_receivers, signals, task_backends
 from rota.django.parameters import Parameters
-from rota.django.results import row_of, stored_result
+from rota.django.results import row_of, set_return_value, stored_result
 from rota.django.task_class import option_hint
 from rota.execution.attempt import Attempt
 from rota.execution.lost_exceptions import warn
@@ -68,7 +68,7 @@ class Executor:
     def succeeded(self, job: CurrentJob, value: Any) -> None:
         """Send `task_finished` for a success that the store has recorded."""
         result = self._result(job, State.SUCCEEDED)
-        object.__setattr__(result, "_return_value", value)
+        set_return_value(result, value)
         self._send("task_finished", result)
 
     def failed(self, job: CurrentJob, failure: FailedAttempt) -> None:

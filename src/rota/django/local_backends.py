@@ -18,6 +18,7 @@ from rota.django.aliases import aliases, declare
 from rota.django.codec import shown_call
 from rota.django.exceptions import TaskCancelled
 from rota.django.framework import PACKAGE, TaskResult, TaskResultStatus, exception, unvalidated_copy
+from rota.django.results import set_return_value
 from rota.django.task_class import RotaTask, immediate_call
 from rota.django.tenants import immediate_schema, immediate_tenant
 from rota.errors import ArgumentsError, ConfigError
@@ -101,7 +102,7 @@ class _Run:
 def _local(task: Any, result: Any) -> _LocalResult:
     values = {each.name: getattr(result, each.name) for each in fields(result) if each.init}
     local = _LocalResult(**values | {"task": task})
-    object.__setattr__(local, "_return_value", result._return_value)
+    set_return_value(local, getattr(result, "_return_value", None))
     return local
 
 

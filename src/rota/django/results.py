@@ -11,12 +11,13 @@ import msgspec
 from django.conf import settings
 from django.utils import timezone
 
+from rota._introspection.private_parts import require
 from rota._utils.celery_hints import hint_attributes
 from rota._utils.clock import Micros, machine_now, to_datetime
 from rota.codec.failures import _STORED_NAMES
 from rota.django import exceptions
 from rota.django.codec import decode_call
-from rota.django.framework import TaskError, TaskResult, TaskResultStatus, unvalidated_copy
+from rota.django.framework import PACKAGE, TaskError, TaskResult, TaskResultStatus, unvalidated_copy
 from rota.model import AttemptRow, Failure, JobRow, State
 from rota.model.workers import row_of_claimed
 from rota.tasks.current_job import CurrentJob, attempt_of
@@ -114,8 +115,15 @@ def stored_result(task: Any, alias: str, row: JobRow, attempts: Sequence[Attempt
         worker_ids=workers,
     )
     if row.state is State.SUCCEEDED and row.result is not None:
-        object.__setattr__(result, "_return_value", msgspec.json.decode(row.result))
+        set_return_value(result, msgspec.json.decode(row.result))
     return result
+
+
+def set_return_value(result: Any, value: object) -> None:
+    """Give a `TaskResult` its return value, which its constructor does not take."""
+    library = "Django" if PACKAGE == "django.tasks" else "django-tasks"
+    require(TaskResult, "_return_value", library=library, purpose="report a task's result")
+    object.__setattr__(result, "_return_value", value)
 
 
 def row_of(job: CurrentJob, state: State) -> JobRow:

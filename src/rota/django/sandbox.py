@@ -9,12 +9,14 @@ import atexit
 import sys
 import threading
 from functools import cache, wraps
+from inspect import unwrap
 from typing import Any, cast
 from weakref import WeakSet
 
-from django.db import connections
+from django.db import connections, transaction
 from msgspec.structs import replace
 
+from rota._introspection.private_parts import missing, require
 from rota.app import Rota
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
@@ -27,16 +29,42 @@ _memory_stores: WeakSet[_MemoryStore] = WeakSet()
 
 
 def active() -> bool:
-    """Return whether this process is a test run: pytest is running, or Django's test environment is set up."""
+    """Return whether this process is a test run: pytest is running, or Django's test environment is set up.
+
+    Raises `ConfigError` if this may be a test run that Rota cannot recognise, so that no test uses the real store.
+    """
     if getattr(sys.modules.get("rota.testing.pytest_plugin"), "running", False):
         return True
-    return hasattr(getattr(sys.modules.get("django.test.utils"), "_TestState", None), "saved_data")
+    if (utils := sys.modules.get("django.test.utils")) is None:
+        return False
+    if hasattr(getattr(utils, "_TestState", None), "saved_data"):
+        return True
+    # The outbox is the only public sign of a test run, but the locmem mail backend creates one in other programs too.
+    if hasattr(sys.modules.get("django.core.mail"), "outbox") and not _marks_test_runs(utils):
+        raise missing("_TestState.saved_data", library="Django", purpose="keep tests from using the real store")
+    return False
+
+
+def _marks_test_runs(utils: Any) -> bool:
+    """Return whether Django would set the attribute that `active` reads. It exists only during a test run."""
+    code = getattr(unwrap(getattr(utils, "setup_test_environment", object)), "__code__", None)
+    return code is None or {"_TestState", "saved_data"} <= set(code.co_names)
 
 
 def in_test_case() -> bool:
     """Return whether this thread is inside the transaction of a `TestCase`, which never commits."""
-    blocks = (block for connection in connections.all(initialized_only=True) for block in connection.atomic_blocks)
+    blocks = (block for connection in connections.all(initialized_only=True) for block in _atomic_blocks(connection))
     return active() and any(getattr(block, "_from_testcase", False) for block in blocks)
+
+
+def _atomic_blocks(connection: Any) -> list[Any]:
+    """Return the open blocks. Raises `ConfigError` if those of a `TestCase` could not be told from the others."""
+    purpose = "recognise the transaction of a TestCase"
+    require(connection, "atomic_blocks", "run_on_commit", "savepoint_ids", library="Django", purpose=purpose)
+    blocks: list[Any] = connection.atomic_blocks
+    if blocks and not hasattr(blocks[0], "_from_testcase"):  # it may be of another library's class
+        require(transaction.atomic(), "_from_testcase", library="Django", purpose=purpose)
+    return blocks
 
 
 def protect(app: Rota) -> None:
@@ -96,7 +124,7 @@ def _forget_finished_jobs() -> None:
 def _commit_finished_blocks(store: Store) -> None:
     """Make the writes that wait only for the transaction of a `TestCase`, which stands for no transaction at all."""
     for connection in connections.all(initialized_only=True):
-        blocks = connection.atomic_blocks
+        blocks = _atomic_blocks(connection)
         if not (blocks and getattr(blocks[0], "_from_testcase", False)):
             continue
         savepoints = zip(blocks[1:], connection.savepoint_ids, strict=False)
@@ -168,6 +196,7 @@ def _reset_between_tests() -> None:
     """Hook into Django's test cases, which send no signal. Rota's pytest plugin calls `reset` for other pytest tests."""
     from django.test import SimpleTestCase
 
+    require(SimpleTestCase, "_pre_setup", "_post_teardown", library="Django", purpose="empty the store between tests")
     pre_setup, post_teardown = SimpleTestCase._pre_setup.__func__, SimpleTestCase._post_teardown
     reset_once = cache(reset)
 

@@ -8,6 +8,7 @@ from contextvars import Context, copy_context
 from functools import partial
 from typing import TypeVar
 
+from rota._introspection.private_parts import require
 from rota._utils.clock import SECOND
 from rota._utils.contexts import inherited
 from rota._utils.loops import running_loop
@@ -34,7 +35,12 @@ def serving_thread(run: Callable[[Callable[[], None]], T]) -> T:
     """Serve a coroutine's `sync_to_async` calls in this thread. `run` gets a function that the coroutine must call first."""
     from asgiref.sync import AsyncToSync, SyncToAsync, async_to_sync, sync_to_async
 
+    purpose = "serve the ORM calls of a coroutine"
+    require(AsyncToSync, "executors", library="asgiref", purpose=purpose)
+    require(SyncToAsync, "threadlocal", library="asgiref", purpose=purpose)
+
     def bridged() -> T:
+        require(AsyncToSync.executors, "current", library="asgiref", purpose=purpose)
         # asgiref hides its state from a loop thread that it did not start, so the job is told which thread serves it.
         return run(partial(setattr, AsyncToSync.executors, "current", AsyncToSync.executors.current))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import types
 import typing
 from collections.abc import Iterator
@@ -58,10 +59,10 @@ def unwrap(kind: Any) -> Any:
     """Return the type behind `Annotated`, `NewType`, `type` aliases, qualifiers and type variables."""
     while True:
         origin = get_origin(kind)
-        if origin in (Annotated, Final, Required, NotRequired) or getattr(origin, "_name", None) == "ReadOnly":
+        if origin in (Annotated, Final, Required, NotRequired) or form_name(origin) == "ReadOnly":
             kind = get_args(kind)[0]
-        elif getattr(origin or kind, "_name", None) in _STANDS_FOR:
-            return _STANDS_FOR[(origin or kind)._name]
+        elif (name := form_name(origin or kind)) in _STANDS_FOR:
+            return _STANDS_FOR[name]
         elif isinstance(kind, typing.ParamSpecArgs | typing.ParamSpecKwargs):
             return Any
         elif isinstance(kind, TypeVar):
@@ -74,9 +75,20 @@ def unwrap(kind: Any) -> Any:
             return type(None) if kind is None else unfaked(kind)
 
 
+def form_name(kind: Any) -> str:
+    """Return the name of a special form of `typing` or `typing_extensions`, such as `Required`, or else an empty string."""
+    return str(kind.__name__) if issubclass(type(kind), type(Final)) else ""
+
+
+def is_protocol(cls: type) -> bool:
+    if sys.version_info >= (3, 13):
+        return typing.is_protocol(cls)
+    return bool(getattr(cls, "_is_protocol", False))
+
+
 def is_unpacked(kind: Any) -> bool:
     """Return whether this is a form such as `*tuple[int, str]`, `*Ts` or `Unpack[…]`."""
-    return getattr(kind, "__unpacked__", False) is True or getattr(get_origin(kind), "_name", None) == "Unpack"
+    return getattr(kind, "__unpacked__", False) is True or form_name(get_origin(kind)) == "Unpack"
 
 
 def tuple_items(arguments: tuple[Any, ...]) -> list[Any]:

@@ -11,7 +11,7 @@ from contextvars import Context, copy_context
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from rota._utils.loops import call_outside_loop
+from rota._utils.loops import call_outside_loop, running_loop
 from rota.codec import failure_of
 from rota.execution.attempt import Attempt
 from rota.execution.closing import commits_steps_at, fail_in_closing
@@ -263,7 +263,7 @@ def _is_interruption(error: BaseException) -> bool:
     if isinstance(error, KeyboardInterrupt):
         return threading.current_thread() is threading.main_thread()
     asyncio = sys.modules.get("asyncio")
-    if asyncio is None or not isinstance(error, asyncio.CancelledError) or asyncio._get_running_loop() is None:
+    if asyncio is None or not isinstance(error, asyncio.CancelledError) or running_loop() is None:
         return False
     task = asyncio.current_task()
     return task is not None and task.cancelling() > 0

@@ -189,8 +189,9 @@ _call_handlers.__code__ = _call_handlers.__code__.replace(co_filename=logging.__
 def _capture_loguru() -> None:
     """Take records where each sink gets them. A sink of Rota's own would be lost to the usual `logger.remove()`."""
     global _next_emit
+    handler: Any = getattr(sys.modules[_LOGURU], "Handler", None)
     with _lock:
-        if _next_emit is None and (handler := getattr(sys.modules[_LOGURU], "Handler", None)) is not None:
+        if _next_emit is None and hasattr(handler, "emit"):
             _next_emit, handler.emit = handler.emit, _emit
 
 

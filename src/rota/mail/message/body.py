@@ -13,6 +13,7 @@ from email.message import EmailMessage, Message
 from io import BytesIO
 from typing import Any, TypeVar
 
+from rota._introspection.private_parts import require
 from rota.mail.errors import MessageRefused
 from rota.mail.message.encoding import ENCODED_LINE, MAX_LINE
 
@@ -67,6 +68,7 @@ def _has_content(part: Message) -> bool:
 
 def _copy_structure(part: M) -> M:
     """Copy a message and its parts but share the parsed headers, which are slow to deep-copy."""
+    require(part, "_headers", "_payload", library="Python", purpose="encode a message")
     copy = shallow(part)
     fields = vars(copy)
     fields["_headers"] = list(fields["_headers"])

@@ -9,7 +9,7 @@ from typing import Any
 import redis
 from redis.connection import AbstractConnection
 
-from rota.errors import ConfigError
+from rota._introspection.private_parts import missing
 from rota.stores.redis.url import Node
 from rota.stores.shared.deadline import Deadline
 
@@ -202,10 +202,7 @@ def _check_driver(connection: AbstractConnection) -> None:
     """Raise unless the open connection has its socket in `_sock`. The driver has no public way to poll it."""
     sock = getattr(connection, "_sock", None)
     if not (hasattr(sock, "fileno") and hasattr(sock, "settimeout")):
-        raise ConfigError(
-            f"redis-py {redis.__version__} does not expose a connection's socket as this Rota expects: install a newer Rota, "
-            "or an older version of the package redis"
-        )
+        raise missing("a socket in Connection._sock", library="redis-py", purpose="wait for replies")
 
 
 def _is_message(reply: object) -> bool:

@@ -10,10 +10,11 @@ from typing import TypeVar
 
 import aiosqlite
 
+from rota._introspection.class_swap import require_observed
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps
 from rota.stores.transactions.closing import AsyncClosing, follow
-from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement
+from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement, require_autocommit_access
 from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
@@ -52,7 +53,9 @@ class AiosqliteConnection:
             return None
         if begin is not None:
             await _begin(self.native, begin)
-        return Watch(await self.afollow(in_test=False))
+        if (transaction := await self.afollow(in_test=False)) is not None:
+            require_observed(self.native, "aiosqlite")
+        return Watch(transaction)
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
@@ -108,6 +111,7 @@ async def _begin(connection: aiosqlite.Connection, statement: str) -> None:
 
 async def _autocommit_mode(connection: aiosqlite.Connection) -> int:
     """Read `autocommit`, which sqlite3 allows only in the connection's thread and aiosqlite does not expose."""
+    require_autocommit_access(connection, "_execute", "_conn")
     try:
         mode: int = await connection._execute(lambda: connection._conn.autocommit)  # type: ignore[attr-defined,no-untyped-call]
     except AttributeError:

@@ -10,7 +10,8 @@ from weakref import ref
 
 import asyncpg
 
-from rota._introspection.class_swap import observe, original
+from rota._introspection.class_swap import observe, original, require_observed
+from rota._introspection.private_parts import missing
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, cache_key, if_needed
 from rota.stores.transactions.disconnect import terminate_soon
@@ -35,8 +36,7 @@ class AsyncpgConnection:
         return Activity.OPEN if self.native.is_in_transaction() else Activity.NONE
 
     async def acheck(self, dialect: Dialect) -> None:
-        wrapped = getattr(self.native, "_con", None)  # the pool wraps the same connection in a new proxy each time
-        if check := if_needed(dialect.check(cache_key(wrapped or self.native))):
+        if check := if_needed(dialect.check(cache_key(_unpooled(self.native) or self.native))):
             await self.arun(check, dialect)
 
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -48,13 +48,18 @@ class AsyncpgConnection:
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         """A close is not followed: asyncpg commits each statement, and its `transaction()` block commits or rolls back."""
-        if not self.native.is_in_transaction():
+        if not self.native.is_in_transaction() or (connection := _unpooled(self.native)) is None:
             return None
-        observe(connection := getattr(self.native, "_con", None) or self.native, _Ending)
+        observe(connection, _Ending)
         return open_transactions.setdefault(connection, Uncommitted(ref(connection), lambda each: each.is_in_transaction()))
 
     async def abegin(self) -> Watch | None:
-        return None if (transaction := await self.afollow(in_test=False)) is None else _Watch(transaction)
+        if not self.native.is_in_transaction():
+            return None
+        if (transaction := await self.afollow(in_test=False)) is None:
+            raise missing("PoolConnectionProxy._con", library="asyncpg", purpose="see whether an @app.transaction commits")
+        require_observed(transaction.connection(), "asyncpg")
+        return _Watch(transaction)
 
     async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
@@ -98,6 +103,12 @@ class _Ending:
                 transaction.end(discarded=status == "ROLLBACK")
                 transaction.is_committed = status == "COMMIT"
                 forget(self)
+
+
+def _unpooled(connection: Any) -> Any:
+    """Return the connection, which a pool wraps in a new proxy each time, or `None` if the proxy does not reveal it."""
+    is_plain = issubclass(connection.__class__, asyncpg.Connection)  # `isinstance` is true for a pool's proxy too
+    return getattr(connection, "_con", None) or (connection if is_plain else None)
 
 
 @asynccontextmanager

@@ -14,6 +14,7 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.transaction import TransactionManagementError
 from django.db.utils import Error
 
+from rota._introspection.private_parts import require
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
@@ -21,6 +22,7 @@ from rota.stores.transactions.disconnect import disconnect, wait_until_closed
 
 T = TypeVar("T")
 
+_WATCHED_PARTS = ("closed_in_transaction", "dec_thread_sharing", "execute_wrappers", "inc_thread_sharing", "needs_rollback")
 _only_reads = re.compile(r"[\s(]*(select|savepoint|release)\b", re.IGNORECASE).match
 
 
@@ -34,6 +36,7 @@ def pending_callbacks() -> list[Callable[[], object]]:
 def in_own_transaction(connection: Any) -> bool:
     """Return whether the connection is in a transaction other than the one that a `TestCase` never commits."""
     if connection.in_atomic_block:
+        require(connection, "atomic_blocks", "run_on_commit", library="Django", purpose="follow an atomic block")
         return not all(getattr(block, "_from_testcase", False) for block in connection.atomic_blocks)
     return connection.connection is not None and not connection.autocommit
 
@@ -138,6 +141,7 @@ class _Watch(Watch):
 
     def __init__(self, connection: Any) -> None:
         super().__init__()
+        require(connection, *_WATCHED_PARTS, library="Django", purpose="share and interrupt an @app.transaction")
         self._connection = connection
         self._committed = _Marker(connection)
         self._thread = threading.current_thread()

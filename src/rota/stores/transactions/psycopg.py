@@ -11,7 +11,8 @@ import psycopg
 from psycopg.pq import PipelineStatus, TransactionStatus
 from psycopg.rows import tuple_row
 
-from rota._introspection.class_swap import original
+from rota._introspection.class_swap import original, require_observed
+from rota._introspection.private_parts import require
 from rota._utils.threads import current_thread_or_task
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
@@ -128,6 +129,9 @@ class AsyncPsycopgConnection:
 class _Watch(Watch):
     def __init__(self, transaction: Uncommitted | None, connection: psycopg.BaseConnection[Any]) -> None:
         super().__init__(transaction)
+        require(psycopg.BaseConnection, "_exec_command", library="psycopg", purpose="see whether an @app.transaction commits")
+        if transaction is not None:
+            require_observed(connection, "psycopg")
         self._connection = connection
 
     def has_ended(self) -> bool:

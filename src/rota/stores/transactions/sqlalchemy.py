@@ -14,7 +14,8 @@ from sqlalchemy import event, inspect, text
 from sqlalchemy.engine import NestedTransaction, TwoPhaseTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
-from rota._introspection.class_swap import observe, original
+from rota._introspection.class_swap import observe, original, require_observed
+from rota._introspection.private_parts import require
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
@@ -22,7 +23,7 @@ from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key,
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.disconnect import disconnect, is_from, uses_libpq
 from rota.stores.transactions.inspection import Aborted
-from rota.stores.transactions.sqlite import autocommit_mode, begin_statement
+from rota.stores.transactions.sqlite import autocommit_mode, begin_statement, require_autocommit_access
 from rota.stores.transactions.uncommitted import (
     DELIBERATE,
     Uncommitted,
@@ -104,7 +105,9 @@ class SqlalchemyConnection:
             connection.exec_driver_sql(begin)
         elif not connection.in_transaction():
             connection.begin()
-        return _Watch(self.follow(in_test=False), connection)
+        if (transaction := self.follow(in_test=False)) is not None:
+            require_observed(connection.get_transaction(), "SQLAlchemy")
+        return _Watch(transaction, connection)
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
@@ -146,7 +149,10 @@ class SqlalchemySession:
 
     def begin(self) -> Watch | None:
         _bound_system(self.native)
-        watch = SqlalchemyConnection(self.native.connection()).begin()
+        connection = self.native.connection()
+        if (root := self.native.get_transaction()) is not None:
+            require(root, "_connections", library="SQLAlchemy", purpose="find the connections of an @app.transaction")
+        watch = SqlalchemyConnection(connection).begin()
         return watch and _SessionWatch(watch, self.native)
 
 
@@ -533,6 +539,8 @@ def _begin_statement(connection: Connection) -> tuple[str | None, bool]:
     """Like `begin_statement`, for any database."""
     raw = connection.connection.driver_connection
     if connection.dialect.name == "sqlite":
+        if is_from(raw, "aiosqlite") and not raw.in_transaction:  # type: ignore[union-attr]
+            require_autocommit_access(raw, "_conn")
         return begin_statement(raw, autocommit_mode(getattr(raw, "_conn", raw)))  # type: ignore[arg-type]  # sqlite3, or aiosqlite
     commits = _is_autocommit(connection) and (connection.dialect.name != "postgresql" or _idle(connection, raw))
     return "begin" if commits else None, commits

@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Protocol, TypeVar
 from weakref import finalize
 
+from rota._introspection.private_parts import require
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Watch, execute_steps
 from rota.stores.transactions.uncommitted import Uncommitted, close_cause
@@ -172,8 +173,15 @@ class Connection(Protocol):
     def isolation_level(self) -> str | None: ...
 
 
+HAS_AUTOCOMMIT = hasattr(sqlite3.Connection, "autocommit")
 LEGACY_CONTROL = -1
 """The value of `autocommit` (Python 3.12 and later) when `isolation_level` controls transactions."""
+
+
+def require_autocommit_access(connection: object, *names: str) -> None:
+    """Raise `ConfigError` if an aiosqlite connection hides its `autocommit`. A wrong guess would leave jobs uncommitted."""
+    if HAS_AUTOCOMMIT:
+        require(connection, *names, library="aiosqlite", purpose="see whether a connection commits each statement")
 
 
 def autocommit_mode(connection: sqlite3.Connection) -> int:

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import logging
 import re
+import sys
 from hashlib import sha256
 from typing import Any, cast
 from urllib.parse import parse_qs, quote, unquote, urlsplit
 
+from rota._introspection.private_parts import require
 from rota.admin.health.alerts.messages import Message
 from rota.codec.text import one_line
 from rota.errors import ConfigError, DriverMissing
@@ -16,8 +18,6 @@ try:
     import apprise
     import requests
     from apprise.conversion import convert_between
-    from apprise.plugins.jira import JIRA_API_LOOKUP
-    from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 except ImportError as error:
     raise DriverMissing("alerts need Apprise: pip install 'rota[alerts]'") from error
 
@@ -27,23 +27,26 @@ _ALWAYS_MARKDOWN = ("Discord", "Guilded", "Mattermost")
 """Services that render Markdown in what Apprise sends as plain text."""
 _LINK_OR_MARKDOWN = re.compile(r"(?m)^https?://\S+$|([\\*_~|`])")
 _INCIDENT_KEYS = {
-    "NotifyFireHydrant": "dedup",
-    "NotifyGoAlert": "dedup",
-    "NotifyILert": "dedup",
-    "NotifyIncidentIO": "dedup",
-    "NotifyJira": "alias",
-    "NotifyOpsgenie": "alias",
-    "NotifyOpsiMate": "dedup",
-    "NotifyPagerDuty": "dedup",
-    "NotifyPagerTree": "thirdparty",
-    "NotifySIGNL4": "external_id",
-    "NotifySplunk": "entity_id",
-    "NotifySquadcast": "dedup",
+    "firehydrant": "dedup",
+    "goalert": "dedup",
+    "ilert": "dedup",
+    "incidentio": "dedup",
+    "jira": "alias",
+    "opsgenie": "alias",
+    "opsimate": "dedup",
+    "pagerduty": "dedup",
+    "pagertree": "thirdparty",
+    "signl4": "external_id",
+    "splunk": "entity_id",
+    "squadcast": "dedup",
 }
-"""The plugins of services that keep incidents, and the attribute of each that identifies an incident."""
-_CLOSED_BY_ALIAS = {"NotifyJira": JIRA_API_LOOKUP, "NotifyOpsgenie": OPSGENIE_API_LOOKUP}
-"""Their plugins close only what the same process opened, and otherwise report success without a request."""
-_NEVER_RESOLVED = ("NotifyBetterStack", "NotifyGitHub", "NotifySpike", "NotifyTaskade", "NotifyVikunja", "NotifyXMatters")
+"""The URL schemes of services that keep incidents, and the attribute of each plugin that identifies an incident."""
+_CLOSED_BY_ALIAS = {"jira": "JIRA_API_LOOKUP", "opsgenie": "OPSGENIE_API_LOOKUP"}
+"""Their plugins close only what the same process opened, and otherwise report success without a request.
+
+Each value names the table of API addresses in the plugin's module.
+"""
+_NEVER_RESOLVED = ("betterstack", "github", "spike", "taskade", "vikunja", "xmatters")
 """The plugins that open an incident, an issue or a task with every message, and cannot close one."""
 _RESOLVING_ACTIONS = ("map", "resolve", "recovery", "close", "delete")
 _PRIORITIES = {"failure": 1, "warning": 3}
@@ -82,18 +85,24 @@ class Target:
         self._escape = plain and str(service.service_name) in _ALWAYS_MARKDOWN
         self._apprise = apprise.Apprise(service)
         self._service = cast("Any", service)
-        self._plugin = type(service).__name__
-        only_opens = self._plugin in _NEVER_RESOLVED and not _only_appends(service)
-        self.is_pager = only_opens or self._plugin in _INCIDENT_KEYS
+        self._scheme = _scheme(service)
+        only_opens = self._scheme in _NEVER_RESOLVED and not _only_appends(service)
+        self.is_pager = only_opens or self._scheme in _INCIDENT_KEYS
         """Whether the service keeps incidents, so that it needs a message of its own for each problem."""
         self.resolves = not only_opens
         """Whether it may get the end of a problem. Otherwise that message would open a second incident."""
-        self._sets_priority = self._plugin in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
-        if self._plugin in _INCIDENT_KEYS:
-            self._prefix = getattr(service, _INCIDENT_KEYS[self._plugin]) or "rota"
+        self._sets_priority = self._scheme in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
+        if self._scheme in _INCIDENT_KEYS:
+            require(service, _INCIDENT_KEYS[self._scheme], "action", library="Apprise", purpose="merge and resolve incidents")
+            self._prefix = getattr(service, _INCIDENT_KEYS[self._scheme]) or "rota"
             if self._service.action == service.template_args["action"]["default"]:
                 self._service.action = "map"  # a success resolves, and anything else triggers
             self.resolves = self._service.action in _RESOLVING_ACTIONS
+        if self._scheme in _CLOSED_BY_ALIAS:
+            module, table = sys.modules[type(service).__module__], _CLOSED_BY_ALIAS[self._scheme]
+            require(module, table, library="Apprise", purpose="close incidents")
+            require(service, "apikey", "mapping", "priority", "region_name", library="Apprise", purpose="close incidents")
+            self._api = getattr(module, table)[self._service.region_name]
 
     def fits(self, message: Message) -> bool:
         """Return whether the service takes the whole message."""
@@ -108,10 +117,10 @@ class Target:
         """Raises `DeliveryFailed`. A pager opens the `incident` or, for a success, resolves it."""
         if self._sets_priority:
             self._service.priority = _PRIORITIES.get(message.kind, _PRIORITIES["warning"])
-        if self._plugin in _INCIDENT_KEYS:
+        if self._scheme in _INCIDENT_KEYS:
             key = f"{self._prefix}-{incident}"
-            setattr(self._service, _INCIDENT_KEYS[self._plugin], key)
-            if self._plugin in _CLOSED_BY_ALIAS and self._action(message) == "close":
+            setattr(self._service, _INCIDENT_KEYS[self._scheme], key)
+            if self._scheme in _CLOSED_BY_ALIAS and self._action(message) == "close":
                 self._close(key, message)
                 return
         reasons: list[str] = []
@@ -136,7 +145,7 @@ class Target:
         service = self._service
         try:
             response = requests.post(
-                f"{_CLOSED_BY_ALIAS[self._plugin][service.region_name]}/{quote(alias, safe='')}/close",
+                f"{self._api}/{quote(alias, safe='')}/close",
                 params={"identifierType": "alias"},
                 json={"source": "Rota", "note": message.body},
                 headers={"Authorization": f"GenieKey {service.apikey}"},
@@ -184,9 +193,16 @@ def hide_library_logs() -> None:
         logger.propagate, logger.handlers = False, [logging.NullHandler()]
 
 
+def _scheme(service: Any) -> str:
+    """Return the URL scheme under which this module lists the service, or an empty string. A service may have several."""
+    declared = (service.protocol, service.secure_protocol)
+    schemes = [scheme for each in declared if each for scheme in ([each] if isinstance(each, str) else each)]
+    return next((scheme for scheme in schemes if scheme in _INCIDENT_KEYS or scheme in _NEVER_RESOLVED), "")
+
+
 def _only_appends(service: object) -> bool:
     """Return whether the URL names Better Stack's logs, an existing issue of GitHub, or only existing tasks of Vikunja."""
-    if type(service).__name__ == "NotifyVikunja":
+    if _scheme(service) == "vikunja":
         return all(kind == "task" for kind, _ in cast("Any", service).targets)
     return getattr(service, "mode", None) == "logs" or getattr(service, "number", None) is not None
 
