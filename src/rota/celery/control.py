@@ -155,21 +155,32 @@ class Control:
             before = page[-1].id
 
     def _revoke(self, arguments: Mapping[str, Any]) -> Reply:
-        ids = [str(id) for id in maybe_list(arguments["task_id"]) or ()]
-        self._flag([key for id in ids for key in keys_for(id, {})], arguments)
-        revocations_at(self._url).add_recent(ids)
+        ids = [str(id) for id in maybe_list(arguments.get("task_id")) or () if id not in (None, "")]
+        terminated = self._flag([key for id in ids for key in keys_for(id, {})], arguments)
+        if ids:
+            revocations_at(self._url).add_recent(ids)
+            self._mark_as_revoked(ids)
+        if arguments.get("terminate"):
+            return lambda _: {"ok": f"terminate: {', '.join(terminated) or 'tasks unknown'}"}
+        return lambda _: {"ok": f"tasks {set(ids)} flagged as revoked"}
+
+    def _mark_as_revoked(self, ids: Sequence[str]) -> None:
+        """Store the state of the tasks that have not started. As in Celery, an error of the result backend is only logged."""
         started = {each["id"] for _, each in self.jobs([State.RUNNING])}
         app = apps_at(self._url)[0]
         backend = app.backend if store_url(app.conf.broker_write_url) == self._url else None
-        if backend is not None and not isinstance(backend, DisabledBackend):
-            for id in ids:
-                if id not in started and app.backend.get_state(id) in (states.PENDING, states.RETRY):
-                    app.backend.mark_as_revoked(id, reason="revoked")
-        return lambda _: {"ok": f"tasks {', '.join(ids)} flagged as revoked"}
+        if backend is None or isinstance(backend, DisabledBackend):
+            return
+        for id in ids:
+            try:
+                if id not in started and backend.get_state(id) in (states.PENDING, states.RETRY):
+                    backend.mark_as_revoked(id, reason="revoked")
+            except Exception as error:  # noqa: BLE001  # each backend has its own errors, also for an id that it cannot store
+                log.warning("task %r is revoked, but the result backend cannot record that: %s", id, error)
 
     def _revoke_by_stamped_headers(self, arguments: Mapping[str, Any]) -> Reply:
-        headers = arguments["headers"]
-        stamps = dict(each.split("=", 1) for each in headers) if isinstance(headers, list) else headers
+        headers = arguments.get("headers") or {}
+        stamps = dict(each.split("=", 1) for each in headers if each) if isinstance(headers, list) else headers
         self._flag(keys_for(None, stamps), arguments)
         return lambda _: {
             "ok": f"headers {stamps} flagged as revoked{'' if arguments.get('terminate') else ', but not terminated'}"
@@ -178,16 +189,20 @@ class Control:
     def _terminate(self, arguments: Mapping[str, Any]) -> Reply:
         return self._revoke({**arguments, "terminate": True})
 
-    def _flag(self, keys: Sequence[str], arguments: Mapping[str, Any]) -> None:
-        """Store revocations, which workers read before each task, and signal the running tasks if the command asks for it."""
-        terminate, signal = arguments.get("terminate"), arguments.get("signal") or "TERM"
-        number = signals.signum(signal)
+    def _flag(self, keys: Sequence[str], arguments: Mapping[str, Any]) -> list[str]:
+        """Store revocations, which workers read before each task. Return the ids of the tasks that `terminate` signals."""
+        if not keys:
+            return []  # once a revocation is stored, every task costs another round trip
         revocations_at(self._url).add(keys)
-        if terminate:
+        terminated = []
+        if arguments.get("terminate"):
+            number = signals.signum(arguments.get("signal") or "TERM")
             for job, found in list(self.jobs([State.RUNNING])):
                 if not set(keys).isdisjoint(keys_of(Message.of(found))):
                     values_at(self._url).set(f"signal:{job.id}", b"%d" % number, _MARKS_KEPT)
                     job.cancel()
+                    terminated.append(found["id"])
+        return terminated
 
     def _revoked(self, _: Mapping[str, Any]) -> Reply:
         ids = revocations_at(self._url).recent()
@@ -212,7 +227,7 @@ class Control:
                 if is_listed:
                     listed.append(("reserved" if started is None else "active", job, found, started))
             if method == "query_task":
-                wanted = (each for each in listed if each[2]["id"] in maybe_list(arguments["ids"]))
+                wanted = (each for each in listed if each[2]["id"] in (maybe_list(arguments.get("ids")) or ()))
                 yield {
                     worker.name: {found["id"]: [kind, self._info(job, found, worker, at)] for kind, job, found, at in wanted}
                 }

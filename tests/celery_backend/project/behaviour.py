@@ -299,6 +299,17 @@ def test_a_countdown_waits_in_the_store_and_can_be_revoked(worker):
     assert "revoked task" not in events()
 
 
+def test_control_calls_accept_blank_missing_and_unknown_ids(worker, monkeypatch):
+    eventually(app.control.ping)
+    app.control.revoke(["", None, "never sent"])
+    assert [app.AsyncResult(id).state for id in ("never sent", "None")] == ["REVOKED", "PENDING"]
+    assert app.control.terminate("", reply=True) == [{"one@shop": {"ok": "terminate: tasks unknown"}}]
+    app.control.revoke_by_stamped_headers(None)
+    app.control.broadcast("revoke")
+    monkeypatch.setattr(type(app.backend), "get_state", lambda *_: 1 / 0)
+    app.control.revoke("refused by the result backend")
+
+
 def test_an_expired_task_is_revoked(worker):
     result = shop.echo.apply_async(countdown=0.1, expires=0.01)
     with pytest.raises(TaskRevokedError):
