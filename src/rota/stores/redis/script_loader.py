@@ -10,6 +10,7 @@ from pathlib import Path
 from msgspec import Struct
 
 from rota.stores.redis.records import OPTIONS
+from rota.stores.shared.package_files import package_files
 
 _PACKAGE = Path(__file__).parent
 
@@ -77,7 +78,7 @@ def script(name: str) -> Script:
 @cache
 def script_files() -> dict[str, Path]:
     """Return the file of each script. It is in its feature's folder, whose `prelude` has the code that scripts share."""
-    return {file.stem: file for file in _PACKAGE.glob("*/*.lua")}
+    return {file.stem: file for file in package_files(_PACKAGE, "*/*.lua")}
 
 
 def commands_at(digest: str, line: int) -> list[str]:
@@ -141,7 +142,7 @@ def _code(text: str) -> str:
 
 @cache
 def _blocks() -> list[str]:
-    files = {file.stem: file for file in _PACKAGE.glob("*/prelude/*.lua")}
+    files = {file.stem: file for file in package_files(_PACKAGE, "*/prelude/*.lua")}
     options = ", ".join(f"['{name}'] = {number}" for name, number in OPTIONS.items())
     parts = [files[name].read_text("utf-8").replace("--[[OPTIONS]]", options) for name in _PRELUDE]
     return [block for part in parts for block in part.strip("\n").split("\n\n")]

@@ -20,6 +20,7 @@ from typing import get_args, get_type_hints
 from rota.model import NEVER, Claimed, JobRow, NewJob
 from rota.model.jobs import FIELDS, Is, fields
 from rota.stores.base.search import DETAIL_LENGTH, PREVIEW_LENGTH
+from rota.stores.shared.package_files import package_files
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
@@ -46,7 +47,7 @@ _STORES = Path(__file__).parents[1]
 @cache
 def load(dialect: str) -> Mapping[str, str]:
     """Return the text of each query of a dialect, without comments."""
-    files = [*sorted((_STORES / "sql").rglob("*.sql")), *sorted((_STORES / dialect / "queries").rglob("*.sql"))]
+    files = [*package_files(_STORES / "sql", "**/*.sql"), *package_files(_STORES / dialect / "queries", "**/*.sql")]
     sections = [section for file in files for section in _sections(file.read_text("utf-8"))]
     fragments = {name: text for kind, name, text in sections if kind == "fragment"} | _field_fragments(dialect)
     fragments |= _lists(fragments)
@@ -77,8 +78,7 @@ def load(dialect: str) -> Mapping[str, str]:
 @cache
 def migrations(dialect: str) -> Sequence[tuple[int, str, str]]:
     """Return the number, name and text of each migration of a dialect, in order."""
-    found = sorted((_STORES / dialect / "migrations").iterdir(), key=lambda file: file.name)
-    scripts = [file for file in found if file.name.endswith(".sql")]
+    scripts = package_files(_STORES / dialect / "migrations", "*.sql")
     return [(int(file.name.split("_")[0]), file.name.removesuffix(".sql"), file.read_text("utf-8")) for file in scripts]
 
 
