@@ -281,7 +281,7 @@ class Migration(Struct, frozen=True):
     remark: str
     """A note about those processes; may be empty."""
     locks: list[str]
-    """What the migration blocks while it runs, by table."""
+    """What the migration blocks and reads while it runs, by table."""
     concurrent_sql: str = ""
     """For an index that is built without blocking writes, its statements. They cannot run in a transaction."""
 

@@ -143,12 +143,34 @@ def test_a_plan_reports_what_others_are_kept_from(postgres_server: PostgresServe
             [planned] = app.pending()
         assert (planned.older, planned.remark) == (False, "they know no colours")
         assert planned.locks == [
-            "rota_jobs: locked briefly, once no transaction uses it",
-            "rota_jobs: writes are blocked while its rows (about 300) are read",
-            "rota_jobs: vacuum is blocked briefly; reads and writes continue",
-            "rota_history: locked while its rows (about 0) are changed",
+            "rota_jobs: reads and writes are blocked until the migrations commit; all its rows (about 300) are read",
+            "rota_history: writes are blocked until the migrations commit; all its rows (about 0) are changed",
         ]
         assert app.pending() == []
+
+
+def test_a_plan_for_postgres_reports_that_a_query_reads_the_finished_jobs_and_a_trigger_does_not() -> None:
+    scripts = queries.migrations("postgres")
+    plans = {number: locks(migrate._transactional(text), {"rota_history": 5}) for number, _, text in scripts}
+    assert plans[39] == ["rota_history: reads and writes are blocked until the migrations commit; no rows are read"]
+    assert plans[13] == ["rota_history: writes are blocked until the migrations commit; all its rows (about 5) are read"]
+
+
+def test_a_plan_for_sqlite_reports_its_one_lock_and_the_tables_that_are_indexed(tmp_path: Path) -> None:
+    script = """-- Older processes go on.
+
+alter table rota_jobs add column colour text;
+
+create index rota_history_later on rota_history (reason);
+"""
+    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
+        app.migrate()
+        with newer(script):
+            [planned] = app.pending()
+    assert planned.locks == [
+        "the whole database: writes are blocked until the migrations commit",
+        "rota_history: all its rows are read",
+    ]
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -46,7 +46,13 @@ class IndexBuilder:
     def pending(self, session: Session) -> list[Migration]:
         """Return a step for each index that existing tables lack."""
         return [
-            Migration(index.step, True, "", [f"{index.table}: reads and writes continue"], "\n".join(self._statements(index)))
+            Migration(
+                index.step,
+                True,
+                "",
+                [f"{index.table}: reads and writes continue; all its rows are read"],
+                "\n".join(self._statements(index)),
+            )
             for index in self._missing(session)
         ]
 

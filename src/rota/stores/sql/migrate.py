@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Callable, Mapping
-from functools import cache
+from collections.abc import Callable, Container, Iterable, Mapping
+from functools import cache, partial
 from typing import NamedTuple
 
 from rota.errors import SchemaMismatch
@@ -35,7 +35,12 @@ _DROP_TRIGGER = re.compile(r"drop trigger (\w+)$")
 _FUNCTION = re.compile(
     r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
 )
-_ADD_COLUMN = re.compile(r"alter table (\w+)\s+add column (?!.*\bcheck\b)")
+_CATALOG_ONLY = re.compile(
+    r"alter table \w+\s+(?:add column (?!.*\bcheck\b)|alter column \w+ (?:set default|drop identity)|set \(|rename to "
+    r"|replica identity |add constraint .* not valid$)"
+)
+"""The changes to a table that read none of its rows."""
+_SOURCE = re.compile(r"\b(?:from|join) (rota_\w+)")
 _SET_OPTIONS = re.compile(r"alter table (\w+) set \(")
 _MODIFY_TABLE = re.compile(r"(?:alter table|drop table|update|delete from|insert into) (\w+)")
 _DEFINE_TABLE = re.compile(r"(?:create (?:unlogged )?|alter |drop )table (\w+)")
@@ -187,11 +192,14 @@ def script(dialect: str) -> list[tuple[str, str]]:
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
     """Return the migrations that `migrate` would run. `sizes` has row counts by table; `run` is `None` without tables."""
     found, dropped = 0, []
+    describe: Callable[[str], list[str]] = partial(locks, sizes=sizes)
     if run is not None:
         is_compatible(run, dialect)
         found, dropped = run("version", {})[0][0] or 0, dropped_tables(run, dialect)
+        if dialect == "sqlite":
+            describe = partial(_sqlite_locks, existing=_existing_tables(run))
     return [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped] + [
-        Migration(name, *compatibility(name, text), locks(_transactional(text), sizes))
+        Migration(name, *compatibility(name, text), describe(_transactional(text)))
         for version, name, text in queries.migrations(dialect)
         if version > found
     ]
@@ -223,25 +231,48 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
 
 
 def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
-    """Describe what a script blocks, in one line for each affected table in `sizes`."""
-    new: set[str] = set()
-    lines: list[str] = []
-    for statement in queries.statements(text):
-        if found := _CREATE_TABLE.match(statement):
-            new.add(found[1])
-        elif found := _CREATE_INDEX.match(statement):
-            lines += _describe_lock(found[1], new, sizes, "writes are blocked while its rows (about {rows}) are read")
-        elif found := _ADD_COLUMN.match(statement):
-            lines += _describe_lock(found[1], new, sizes, "locked briefly, once no transaction uses it")
-        elif found := _SET_OPTIONS.match(statement):
-            lines += _describe_lock(found[1], new, sizes, "vacuum is blocked briefly; reads and writes continue")
-        elif found := _MODIFY_TABLE.match(statement):
-            lines += _describe_lock(found[1], new, sizes, "locked while its rows (about {rows}) are changed")
-        elif found := _CREATE_TRIGGER.match(statement):
-            lines += _describe_lock(found[1], new, sizes, "writes are blocked while its rows (about {rows}) are read")
-        elif not (_FUNCTION.match(statement) or _DROP_TRIGGER.match(statement)):
-            lines.append(f"unknown locks for {statement.splitlines()[0]!r}")
-    return list(dict.fromkeys(lines))
+    """Describe what a script blocks and reads on Postgres, in one line for each affected table in `sizes`."""
+    statements = queries.statements(text)
+    scanned = _scanned_tables(statements)
+    lines = []
+    for table in dict.fromkeys([*filter(None, map(table_of, statements)), *scanned]):
+        if table not in sizes:
+            continue
+        blocking = [each for each in statements if table_of(each) == table and not _SET_OPTIONS.match(each)]
+        if any(each.startswith(("alter", "drop")) for each in blocking):
+            lock = "reads and writes are blocked until the migrations commit"
+        elif blocking:
+            lock = "writes are blocked until the migrations commit"
+        else:
+            lock = "reads and writes continue"
+        rows = f"all its rows (about {sizes[table]}) are {scanned[table]}" if table in scanned else "no rows are read"
+        lines.append(f"{table}: {lock}; {rows}")
+    harmless = (_CREATE_TABLE, _FUNCTION, _DROP_TRIGGER)
+    unknown = [each for each in statements if not table_of(each) and not any(pattern.match(each) for pattern in harmless)]
+    return lines + [f"unknown locks for {each.splitlines()[0]!r}" for each in unknown]
+
+
+def _sqlite_locks(text: str, existing: Container[str]) -> list[str]:
+    """Describe what a script blocks and reads on SQLite, which has one lock and no estimate of a table's size."""
+    scanned = _scanned_tables(queries.statements(text))
+    return [
+        "the whole database: writes are blocked until the migrations commit",
+        *(f"{table}: all its rows are {verb}" for table, verb in scanned.items() if table in existing),
+    ]
+
+
+def _scanned_tables(statements: Iterable[str]) -> dict[str, str]:
+    """Return the tables whose rows these statements go through, each with "read" or "changed"."""
+    scanned: dict[str, str] = {}
+    for statement in statements:
+        if found := _CREATE_INDEX.match(statement):
+            scanned.setdefault(found[1], "read")
+        elif (found := _MODIFY_TABLE.match(statement)) and not _CATALOG_ONLY.match(statement):
+            if not statement.startswith("insert"):
+                scanned[found[1]] = "changed"
+            for table in _SOURCE.findall(statement):
+                scanned.setdefault(table, "read")
+    return scanned
 
 
 def locked_tables(dialect: str, after: int) -> dict[str, bool]:
@@ -263,7 +294,3 @@ def table_of(statement: str) -> str | None:
     """Return the table that a statement locks, or `None` if it is not known."""
     found = [match for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE) if (match := pattern.match(statement))]
     return found[0][1] if found else None
-
-
-def _describe_lock(table: str, new: set[str], sizes: Mapping[str, int], template: str) -> list[str]:
-    return [f"{table}: {template.format(rows=sizes[table])}"] if table in sizes and table not in new else []
