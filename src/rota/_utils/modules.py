@@ -1,8 +1,27 @@
-"""The module name of a source file."""
+"""Finds modules: the name of a source file, and the libraries that the program has imported."""
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
+from typing import Any
+
+
+def imported_module(name: str, *attributes: str) -> Any:
+    """Return the module if the program has imported it and it has all these attributes, or else `None`. Imports nothing.
+
+    A module may lack them because it is an old version, another thread is still importing it, or it only shares the name.
+
+    >>> imported_module("sys", "argv") is sys, imported_module("sys", "argv", "missing")
+    (True, None)
+    """
+    module = sys.modules.get(name)
+    if module is None:
+        return None
+    for attribute in attributes:
+        if not hasattr(module, attribute):
+            return None
+    return module
 
 
 def import_root(file: Path, folder: Path) -> tuple[Path, list[str]]:

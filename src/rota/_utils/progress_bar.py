@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import Any
 
 from rota._utils.clock import monotonic
+from rota._utils.modules import imported_module
 
 _LIVE_INTERVAL, _LINE_INTERVAL = 0.2, 10.0
 
@@ -22,7 +23,8 @@ class ProgressBar:
         self._draw_at = -math.inf
         self._display: Any = None
         self._bar: Any = None
-        shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+        ipython = imported_module("IPython", "get_ipython")
+        shell = None if ipython is None else ipython.get_ipython()
         self._in_notebook = hasattr(shell, "kernel")
         self._on_terminal = not self._in_notebook and sys.stderr is not None and sys.stderr.isatty()
 

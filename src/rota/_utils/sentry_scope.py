@@ -1,20 +1,21 @@
-"""Keeps what a task has told Sentry for the log of its failure. Does nothing unless the program has imported Sentry."""
+"""Keeps what a task has told Sentry for the log of its failure. Does nothing unless the program has imported Sentry 2.12+."""
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import msgspec
 
+from rota._utils.modules import imported_module
+
 _DETAILS = ("user", "tags", "contexts", "extra", "breadcrumbs", "fingerprint", "level")
 
 
 def create() -> bool:
     """Create the current context's scopes now, so that a copy of it shares them. Return false without Sentry."""
-    if (sentry := sys.modules.get("sentry_sdk")) is not None:
+    if (sentry := _sentry()) is not None:
         sentry.get_isolation_scope()
         sentry.get_current_scope()
     return sentry is not None
@@ -22,7 +23,7 @@ def create() -> bool:
 
 def exported() -> bytes | None:
     """Return the details that the current scopes would add to an event, as JSON."""
-    if (sentry := sys.modules.get("sentry_sdk")) is None:
+    if (sentry := _sentry()) is None:
         return None
     try:
         event = sentry.get_current_scope().apply_to_event(sentry.get_isolation_scope().apply_to_event({}, {}), {})
@@ -34,7 +35,7 @@ def exported() -> bytes | None:
 @contextmanager
 def imported(details: bytes) -> Iterator[None]:
     """Make a scope current that adds these details to its events."""
-    if (sentry := sys.modules.get("sentry_sdk")) is None:
+    if (sentry := _sentry()) is None:
         yield
         return
 
@@ -46,3 +47,7 @@ def imported(details: bytes) -> Iterator[None]:
     with sentry.isolation_scope() as scope:
         scope.add_event_processor(add)
         yield
+
+
+def _sentry() -> Any:
+    return imported_module("sentry_sdk", "get_isolation_scope", "get_current_scope", "isolation_scope")

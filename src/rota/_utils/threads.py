@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, TypeGuard, TypeVar
 
 from rota._utils.loops import running_loop
+from rota._utils.modules import imported_module
 
 T = TypeVar("T")
 
@@ -153,7 +154,7 @@ def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[
 
 
 def _running_trio() -> Any:
-    trio = sys.modules.get("trio")
+    trio = imported_module("trio", "lowlevel", "to_thread")
     if trio is not None:
         with suppress(RuntimeError):
             trio.lowlevel.current_task()

@@ -15,6 +15,7 @@ from typing import Any, NoReturn
 
 from rota._utils.clock import SECOND, machine_now
 from rota._utils.contexts import copy_without
+from rota._utils.modules import imported_module
 from rota._utils.write_guard import refusing_in_all_threads
 from rota.app.app import Rota
 from rota.app.read_only import read_only
@@ -200,8 +201,8 @@ class _Thread:
 @contextmanager
 def _without_django_signal() -> Iterator[None]:
     """Mute `task_started`, which the function of a Django task sends."""
-    modules = filter(None, map(sys.modules.get, ("django.tasks.signals", "django_tasks.signals")))
-    signals = {module.task_started for module in modules}
+    modules = [imported_module(name, "task_started") for name in ("django.tasks.signals", "django_tasks.signals")]
+    signals = {module.task_started for module in modules if module is not None}
     for signal in signals:
         signal.send_robust = lambda *args, **kwargs: []
     try:

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from rota._utils.modules import imported_module
+
 
 @contextmanager
 def renewed() -> Iterator[None]:
@@ -34,6 +36,7 @@ def _close() -> None:
 
 def _connections() -> list[Any]:
     """Return this thread's connections."""
-    if "django.db" not in sys.modules or not sys.modules["django.conf"].settings.configured:
+    db = imported_module("django.db", "connections")
+    if db is None or not sys.modules["django.conf"].settings.configured:
         return []
-    return list(sys.modules["django.db"].connections.all(initialized_only=True))
+    return list(db.connections.all(initialized_only=True))

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from importlib import import_module
 
 from rota import RotaError
 from rota._utils.clock import SECOND, monotonic
+from rota._utils.modules import imported_module
 from rota.execution.attempt import Attempt, Ended
 from rota.stores.base import Store
 from rota.worker import Worker
@@ -19,7 +19,8 @@ _CHECK_INTERVAL = 1.0
 
 def are_threads() -> bool:
     """Return whether gevent has patched this process's threads."""
-    return (monkey := sys.modules.get("gevent.monkey")) is not None and monkey.is_module_patched("threading")
+    monkey = imported_module("gevent.monkey", "is_module_patched")
+    return monkey is not None and monkey.is_module_patched("threading")
 
 
 @contextmanager

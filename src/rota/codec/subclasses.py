@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from datetime import datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
+from rota._utils.modules import imported_module
 from rota.codec.dates import Real
+
+_NUMPY_TYPES = (
+    "ndarray", "generic", "bool_", "integer", "signedinteger", "unsignedinteger", "floating", "datetime64", "timedelta64",
+)  # fmt: skip
 
 
 def as_builtin(value: Any) -> object:
@@ -17,7 +21,7 @@ def as_builtin(value: Any) -> object:
 
     Overridden methods such as `__str__` are not called. A named tuple is not reduced, because its fields would be lost.
     """
-    numpy = sys.modules.get("numpy")
+    numpy = imported_numpy()
     if numpy is not None and isinstance(value, numpy.generic):
         # `item` turns a datetime64 of nanoseconds into an int, so times are left out.
         return value.item() if value.dtype.kind in "biufUS" else value
@@ -29,12 +33,17 @@ def as_builtin(value: Any) -> object:
 
 def builtin_base(cls: type) -> type | None:
     """Return the built-in type whose JSON form a class can use, if it has one."""
-    numpy = sys.modules.get("numpy")
+    numpy = imported_numpy()
     if numpy is not None and issubclass(cls, numpy.generic) and not issubclass(cls, numpy.timedelta64):
         for family, base in ((numpy.bool_, bool), (numpy.integer, int), (numpy.floating, float)):
             if issubclass(cls, family):
                 return base
     return next((base for base in cls.__mro__[1:] if base in _COPY), None)
+
+
+def imported_numpy() -> Any:
+    """Return NumPy if the program has imported it far enough to have its types, or else `None`."""
+    return imported_module("numpy", *_NUMPY_TYPES)
 
 
 def _datetime(value: datetime) -> datetime:

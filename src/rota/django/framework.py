@@ -15,6 +15,7 @@ from typing import Any
 
 import django
 
+from rota._utils.modules import imported_module
 from rota.errors import DriverMissing
 
 _BACKPORT = "django_tasks"
@@ -63,7 +64,7 @@ def has_routine_receivers(name: str) -> bool:
     """Return whether a signal has an effect unless it reports a failure. Django's own receivers only log it, at INFO."""
     for module in _signal_modules():
         logging_receiver = id(getattr(module, f"log_{name}", None))
-        if module.logger.isEnabledFor(logging.INFO):
+        if hasattr(module, "logger") and module.logger.isEnabledFor(logging.INFO):  # an old backport has none
             return True
         if any(receiver != logging_receiver for (receiver, _), *_ in getattr(module, name).receivers):
             return True
@@ -71,18 +72,19 @@ def has_routine_receivers(name: str) -> bool:
 
 
 def _signal_modules() -> tuple[Any, ...]:
-    backport = sys.modules.get(f"{_BACKPORT}.signals", _signals)
+    backport = imported_module(f"{_BACKPORT}.signals", "task_enqueued", "task_started", "task_finished") or _signals
     return (_signals,) if backport is _signals else (_signals, backport)
 
 
 def exception(name: str) -> type[Exception]:
     """Return the exception class of this name, as a class that the `except` clauses of both packages catch."""
-    packages = {PACKAGE, _BACKPORT} if _BACKPORT in sys.modules else {PACKAGE}
+    packages = {PACKAGE, _BACKPORT} if imported_module(_BACKPORT, "task") else {PACKAGE}
     return _exception(name, tuple(sorted(packages)))
 
 
 @cache
 def _exception(name: str, packages: tuple[str, ...]) -> type[Exception]:
     modules = [import_module(f"{package}.exceptions") for package in packages]
-    classes: tuple[type[Exception], ...] = tuple(getattr(each, name, None) or getattr(each, f"{name}Error") for each in modules)
+    found = [getattr(each, name, None) or getattr(each, f"{name}Error", None) for each in modules]
+    classes: tuple[type[Exception], ...] = tuple(filter(None, found))  # an old backport lacks some
     return classes[0] if len(classes) == 1 else type(name, classes, {"__module__": classes[0].__module__})

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import logging
-import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import cache, cached_property, lru_cache
 from inspect import Parameter
 from typing import Any
 
+from rota._utils.modules import imported_module
 from rota.codec import Signature
 from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.objects import is_missing
@@ -201,7 +201,7 @@ def _as_row(item: Any) -> Mapping[str, Any] | None:
     """Return an item whose values have names as a mapping."""
     if isinstance(item, Mapping):
         return item
-    if (sqlite3 := sys.modules.get("sqlite3")) is not None and isinstance(item, sqlite3.Row):
+    if (sqlite3 := imported_module("sqlite3", "Row")) is not None and isinstance(item, sqlite3.Row):
         names = item.keys()
     elif hasattr(type(item), "_asdict"):  # a named tuple, or a row of SQLAlchemy
         names = item._fields

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from rota._utils.modules import imported_module
 from rota.cli.loader.errors import AppLoadError
 
 _THREAD_MODULES = ("thread", "_thread", "threading")
@@ -20,7 +21,7 @@ _TOO_LATE = (
 @contextmanager
 def refusing_late_patch() -> Iterator[None]:
     """Raise `AppLoadError` if gevent is about to patch threads within the block. A process patched earlier is accepted."""
-    monkey = sys.modules.get("gevent.monkey")
+    monkey = imported_module("gevent.monkey", "is_module_patched")
     if monkey is not None and monkey.is_module_patched("threading"):
         yield
         return

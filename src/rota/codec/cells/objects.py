@@ -8,14 +8,15 @@ from datetime import date, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 
-from rota.codec.subclasses import as_builtin
+from rota._utils.modules import imported_module
+from rota.codec.subclasses import as_builtin, imported_numpy
 
 
 def is_missing(value: Any) -> bool:
     """Return whether this is one of pandas' or NumPy's marks for a missing value."""
     if type(value) is str or type(value) is int:
         return False
-    if (pandas := sys.modules.get("pandas")) is not None and (value is pandas.NA or value is pandas.NaT):
+    if (pandas := imported_module("pandas", "NA", "NaT")) is not None and (value is pandas.NA or value is pandas.NaT):
         return True
     if _is_numpy_time(value):
         return bool(sys.modules["numpy"].isnat(value))
@@ -46,4 +47,4 @@ def cell_text(value: date | float | Decimal) -> str:
 
 
 def _is_numpy_time(value: Any) -> bool:
-    return (numpy := sys.modules.get("numpy")) is not None and isinstance(value, numpy.datetime64 | numpy.timedelta64)
+    return (numpy := imported_numpy()) is not None and isinstance(value, numpy.datetime64 | numpy.timedelta64)

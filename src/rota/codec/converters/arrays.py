@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from msgspec import Raw
 
+from rota._utils.modules import imported_module
 from rota.codec.converters.base import ANY, check_exact_class, user_code
 from rota.codec.converters.converter import Converter
 from rota.codec.registry import REGISTERED
@@ -52,7 +53,7 @@ class NumpyArray(Converter):
 
 
 def is_array_class(cls: object) -> bool:
-    return (numpy := sys.modules.get("numpy")) is not None and cls is numpy.ndarray
+    return (numpy := imported_module("numpy", "ndarray")) is not None and cls is numpy.ndarray
 
 
 def arrays_as_lists(value: Any) -> Any:

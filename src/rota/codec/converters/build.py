@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import os
-import sys
 from collections import Counter, OrderedDict, abc, defaultdict, deque
 from collections.abc import Callable
 from enum import Enum
@@ -17,8 +16,10 @@ from msgspec import Raw
 from rota._utils.signatures import read_signature
 from rota.codec.converters.annotations import (
     field_types,
+    form_name,
     is_native,
     is_plain,
+    is_protocol,
     is_union,
     members_of,
     name_of,
@@ -32,7 +33,7 @@ from rota.codec.converters.converter import Converter
 from rota.codec.converters.pydantic import is_pydantic, model_keys, pydantic_converter
 from rota.codec.converters.unions import Member, Union
 from rota.codec.registry import REGISTERED
-from rota.codec.subclasses import builtin_base
+from rota.codec.subclasses import builtin_base, imported_numpy
 from rota.codec.values import fields_of, is_model
 from rota.errors import ArgumentsError
 
@@ -179,7 +180,7 @@ class _Builder:
                 f"{self._where} is annotated with {cls.__qualname__}, which is not JSON serializable: "
                 "use an identifier (an id, a name, a URL) and look it up, or pass the class to rota.register_type"
             )
-        numpy = sys.modules.get("numpy")
+        numpy = imported_numpy()
         if numpy is not None and cls in (numpy.integer, numpy.signedinteger, numpy.unsignedinteger, numpy.floating):
             return Native(base)  # an abstract class has no constructor
         generic = next((each for each in getattr(cls, "__orig_bases__", ()) if get_origin(each) is base), base)
@@ -192,12 +193,12 @@ def _is_typed_dict(cls: type) -> bool:
 
 def _is_required(cls: Any, name: str, hint: Any) -> bool:
     # `__required_keys__` misses the qualifiers in annotations that are strings.
-    qualifier = getattr(get_origin(hint), "_name", None)
+    qualifier = form_name(get_origin(hint))
     return qualifier == "Required" or (qualifier != "NotRequired" and name in cls.__required_keys__)
 
 
 def _instance_class(cls: Any) -> type | None:
-    if not isinstance(cls, type) or getattr(cls, "_is_protocol", False):
+    if not isinstance(cls, type) or is_protocol(cls):
         return None
     return dict if _is_typed_dict(cls) else cls
 

@@ -14,6 +14,8 @@ from multiprocessing import util
 from operator import attrgetter
 from typing import Any
 
+from rota._introspection.private_parts import require
+from rota._utils.modules import imported_module
 from rota.execution.isolation.main import before_exit
 
 log = logging.getLogger("rota")
@@ -64,7 +66,7 @@ class Inheritance:
 
     def _flush(self) -> None:
         flushes = [each.force_flush for each in self._providers]
-        if (sentry := sys.modules.get("sentry_sdk")) is not None:
+        if (sentry := imported_module("sentry_sdk", "flush")) is not None:
             flushes.insert(0, sentry.flush)
         for flush in flushes:
             try:
@@ -89,6 +91,7 @@ def _instances(*classes: tuple[str, str]) -> list[Any]:
 def _disown_finalizers() -> None:
     """Have only this process's own `weakref.finalize` objects run at exit. One deletes a `TemporaryDirectory`."""
     finalize: Any = weakref.finalize
+    require(finalize, "_registry", library="Python", purpose="keep a forked process from running its parent's finalizers")
     for each in list(finalize._registry):
         each.atexit = False
     finalize._registered_with_atexit = False

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import sys
 from contextlib import closing
 from typing import Any
 
+from rota._utils.modules import imported_module
 from rota.errors import ResourceError
 from rota.stores.base.dialect import postgres_state
 from rota.stores.transactions import ConnectionAdapter, adapter_for
@@ -98,9 +98,9 @@ def is_on_sqlite(connection: object) -> bool:
 
 def session_of(value: object) -> Any:
     """Return the synchronous SQLAlchemy session that the value is or wraps."""
-    if (orm := sys.modules.get("sqlalchemy.orm")) is None:
+    if (orm := imported_module("sqlalchemy.orm", "Session")) is None:
         return None
-    asynchronous = sys.modules.get("sqlalchemy.ext.asyncio")
+    asynchronous = imported_module("sqlalchemy.ext.asyncio", "AsyncSession")
     if asynchronous is not None and isinstance(value, asynchronous.AsyncSession):
         return value.sync_session
     return value if isinstance(value, orm.Session) else None

@@ -18,6 +18,7 @@ from functools import cache
 from typing import Any, Protocol
 from weakref import WeakKeyDictionary, ref
 
+from rota._utils.modules import imported_module
 from rota.stores.base.dialect import Dialect, Steps
 
 log = logging.getLogger("rota")
@@ -138,7 +139,7 @@ class Uncommitted:
 
     def _add(self, subject: str, id: str, link: str | None, dialect: Dialect, observer: Observer | None) -> None:
         self.calls.append(Write(subject, id, link, _calling_line(), dialect, observer, self.savepoint, _handled_exceptions()))
-        if "flask" in sys.modules:
+        if imported_module("flask", "g", "got_request_exception", "request_finished"):
             _watch_flask()
 
     def end(self, *, discarded: bool = False) -> None:
@@ -252,5 +253,5 @@ def _watch_flask() -> None:
 
 
 def _flask_request_failed() -> bool:
-    flask = sys.modules.get("flask")
+    flask = imported_module("flask", "g", "has_app_context")
     return flask is not None and flask.has_app_context() and flask.g.get("_rota_failed", False)

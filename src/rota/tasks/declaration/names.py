@@ -13,7 +13,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
-from rota._utils.modules import import_root
+from rota._utils.modules import import_root, imported_module
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.tasks.declaration.decorators import held_functions
@@ -89,7 +89,7 @@ def _notebook_name(main: object) -> str | None:
 
 def _kernel_name() -> str | None:
     """Return a name for this IPython kernel. Its connection file is its own, and stays the same when it is restarted."""
-    module = sys.modules.get("ipykernel.kernelapp")
+    module = imported_module("ipykernel.kernelapp", "IPKernelApp")
     if module is None or not module.IPKernelApp.initialized():
         return None
     import socket  # most programs that enqueue do without it
