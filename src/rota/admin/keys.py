@@ -11,7 +11,7 @@ from rota.errors import ConfigError
 from rota.model import UNFINISHED, Filter, JobRow, State
 from rota.model.lasting_keys import NO_TASK, KeyName, LastingKey
 from rota.rules.options import check_name
-from rota.rules.tenants import prefix_of, scoped_name
+from rota.rules.tenants import Tenant, prefix_of, scoped_name
 from rota.stores.base import Store
 from rota.stores.base.keys import KeyStore
 from rota.stores.fallback import extended
@@ -24,7 +24,7 @@ _AFTER_REQUESTS = (NO_TASK, "~")
 
 
 def held(
-    store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros, tenant: str | None = None
+    store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros, tenant: Tenant | None = None
 ) -> list[LastingKey]:
     """Return up to `limit` keys that have not expired: all, those of a task, or one."""
     if type(limit) is not int or limit < 1:

@@ -21,7 +21,7 @@ from rota.rules.schedules.cron_syntax import misleading_step
 from rota.rules.schedules.intervals import interval_in_words, parse_every
 from rota.rules.schedules.options import inherited
 from rota.rules.schedules.runs import Timing, differs, last_runs, new_schedule, overdue, run_times
-from rota.rules.tenants import prefix_of, scoped_name
+from rota.rules.tenants import Tenant, prefix_of, scoped_name
 from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -114,11 +114,15 @@ class Selection(Struct, frozen=True):
             check_name("task", self.after[0])
             check_name("name", self.after[1])
 
-    def of_tenant(self, tenant: str | None) -> Selection:
+    def of_tenant(self, tenant: Tenant | None) -> Selection:
         """Return the same selection among a tenant's schedules."""
         name = self.name and scoped_name(tenant, "name", self.name)
         after = self.after and (self.after[0], scoped_name(tenant, "name", self.after[1]))
         return replace(self, name=name, after=after, prefix=prefix_of(tenant))
+
+    def stored_as(self, name: str) -> Selection:
+        """Return the selection of one schedule, whose stored name may lack its tenant's prefix."""
+        return replace(self, name=name, prefix=self.prefix if name.startswith(self.prefix) else "")
 
     def matches(self, key: ScheduleKey) -> bool:
         task, name = key
@@ -241,11 +245,13 @@ def extra_run(
     name: str | None,
     now: Micros | None,
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
-    tenant: str | None = None,
+    tenant: Tenant | None = None,
 ) -> NewJob:
-    """Return a new job of a declared or stored schedule, due now. Raises `ConfigError` unless exactly one schedule matches."""
+    """Return a new job of a declared or stored schedule, due now. `name` is as it is stored.
+
+    Raises `ConfigError` unless exactly one schedule matches.
+    """
     entries = {} if registry is None or tenant is not None else registry.entries
-    name = name and scoped_name(tenant, "name", name)
     jobs = {each: entry.job for (of_task, each), entry in entries.items() if of_task == task}
     if store is not None and name not in jobs:
         keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED)) + (

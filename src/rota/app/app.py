@@ -89,6 +89,7 @@ if TYPE_CHECKING:
     from rota import admin
     from rota.admin.health import wait_limits
     from rota.admin.health.problems import kinds as health_rules
+    from rota.app import schedule_names
     from rota.app import schedules as schedule_edits
     from rota.execution import host, inline
     from rota.rules.retry import policies as retry_policies
@@ -102,6 +103,7 @@ if TYPE_CHECKING:
     from rota.worker.embedded.worker import EmbeddedWorker, EmbeddedWorkerOptions
 else:
     admin = LazyModule("rota.admin")
+    schedule_names = LazyModule("rota.app.schedule_names")
     schedule_edits = LazyModule("rota.app.schedules")
     declarations = LazyModule("rota.tasks.declaration.stored")
     task_defaults = LazyModule("rota.tasks.declaration.defaults")
@@ -1075,9 +1077,10 @@ class Rota:
         and `name` select exactly, and `search` finds a part of either, in any case. For pages, pass a `limit`, and the task and
         name of the last schedule as `after`.
         """
-        wanted = admin.schedules.Selection(optional_task_name(task), name, search, after, limit).of_tenant(
-            self._client.tenant()
-        )
+        task = optional_task_name(task)
+        wanted = admin.schedules.Selection(task, name, search, after, limit).of_tenant(self._client.tenant())
+        if task is not None and name is not None:
+            wanted = wanted.stored_as(schedule_names.stored_name(self._client, task, name))
         return admin.schedules.schedules(self._admin_store, self._schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
@@ -1094,9 +1097,7 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `pause_schedule`."""
-        caller = await self._client.acaller()
-        with caller():
-            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.pause, task, name, connection)
         return await edit.aapply()
 
     def resume_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
@@ -1110,9 +1111,7 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `resume_schedule`."""
-        caller = await self._client.acaller()
-        with caller():
-            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.resume, task, name, connection)
         return await edit.aapply()
 
     def delete_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
@@ -1126,9 +1125,7 @@ class Rota:
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `delete_schedule`."""
-        caller = await self._client.acaller()
-        with caller():
-            edit = schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.delete, task, name, connection)
         return await edit.aapply()
 
     def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
@@ -1138,8 +1135,10 @@ class Rota:
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
         store = None if self.eager else self._admin_store
+        task = task_name(task)
+        name = name and schedule_names.stored_name(self._client, task, name)
         job = admin.schedules.extra_run(
-            store, self._schedule_registry, task_name(task), name, self.now(), self.tasks, self._client.tenant()
+            store, self._schedule_registry, task, name, self.now(), self.tasks, self._client.tenant()
         )
         return self._client.enqueue([job])[0]
 
@@ -1465,13 +1464,7 @@ class Rota:
         return None if self.clock is None else to_timestamp(self.clock(), "clock")
 
     async def _in_thread(self, call: Callable[[], T]) -> T:
-        caller = await self._client.acaller()
-
-        def as_caller() -> T:
-            with caller():
-                return call()
-
-        return await self._client.in_thread(as_caller)
+        return await self._client.as_caller(call)
 
     def close(self) -> None:
         """Close the app's resources and connections, and stop its threads. The app can be used again afterwards."""

@@ -32,6 +32,7 @@ from rota.model.logs import LogRow
 from rota.rules.options import Options
 from rota.rules.schedules.runs import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
+from rota.rules.tenants import Tenant
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.keys import KeyStore
 from rota.stores.base.waiter import Waiter
@@ -57,7 +58,7 @@ from rota.tasks.schedules.registry import Entry, warn_of_misleading_step
 if TYPE_CHECKING:
     from rota import admin
     from rota._introspection import awaited
-    from rota.app import changes, schedules
+    from rota.app import changes, schedule_names, schedules
     from rota.app import steps as step_scopes
     from rota.app.messages import post as messages
     from rota.app.messages import signals as signal_sender
@@ -71,6 +72,7 @@ else:
     awaited = LazyModule("rota._introspection.awaited")
     changes = LazyModule("rota.app.changes")
     messages = LazyModule("rota.app.messages.post")
+    schedule_names = LazyModule("rota.app.schedule_names")
     schedules = LazyModule("rota.app.schedules")
     signal_sender = LazyModule("rota.app.messages.signals")
     step_scopes = LazyModule("rota.app.steps")
@@ -134,7 +136,7 @@ class Client:
         await self._aprepare_write()
         if not self.hooks.has_enqueue:
             return await self._acollect_or_insert(job, connection)
-        caller = await self.hooks.surroundings.acaller()
+        caller = await self.hooks.surroundings.acaller(job)
         with HookedEnqueue(self.hooks, self.max_payload, job.task, job, caller=caller) as hooked:
             return _report_to_hooks(hooked, [await self._acollect_or_insert(hooked.stamp(job), connection)])[0]
 
@@ -149,7 +151,7 @@ class Client:
             keyed = options.key is not None or options.sequence is not None
         if not self.hooks.has_enqueue or batch is None:
             return await self._acollect_or_insert_many(jobs, connection, keyed)
-        caller = await self.hooks.surroundings.acaller()
+        caller = await self.hooks.surroundings.acaller(batch[1])
         with HookedEnqueue(self.hooks, self.max_payload, *batch, many=True, caller=caller) as hooked:
             return _report_to_hooks(hooked, await self._acollect_or_insert_many(hooked.stamp_all(jobs), connection, keyed))
 
@@ -169,16 +171,32 @@ class Client:
         if (packages := self.packages) is not None and packages.pending and not current_origin().is_import:
             await in_new_thread(packages.load)
 
-    def tenant(self) -> str | None:
-        """Return the tenant to which the caller's keys and schedule names belong. A coroutine needs `acaller`."""
+    def has_tenants(self) -> bool:
+        """Return whether an integration keeps tenants apart."""
         if self.packages is not None:
             self.packages.load()
-        return None if self.hooks.tenant is None else self.hooks.tenant()
+        return self.hooks.tenant is not None
 
-    async def acaller(self) -> Caller:
-        """Return a context in which synchronous code, on any thread, has the tenant of this coroutine."""
+    def tenant(self, named: str | None = None) -> Tenant | None:
+        """Return the caller's tenant, or else the one that is named. A coroutine needs `acaller`."""
+        if self.packages is not None:
+            self.packages.load()
+        return None if self.hooks.tenant is None else self.hooks.tenant(named)
+
+    async def acaller(self, job: NewJob | None = None) -> Caller:
+        """Return a context in which synchronous code, on any thread, has the tenant of this coroutine and of `job`."""
         await self._aload_packages()
-        return await self.hooks.surroundings.acaller()
+        return await self.hooks.surroundings.acaller(job)
+
+    async def as_caller(self, call: Callable[[], T], job: NewJob | None = None) -> T:
+        """Make a blocking call in a thread, with the tenant of this coroutine."""
+        caller = await self.acaller(job)
+
+        def with_caller() -> T:
+            with caller():
+                return call()
+
+        return await self.in_thread(with_caller)
 
     def _collect_or_insert(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         """Add the jobs to the caller's open `together` block, or insert the jobs now if there is no such block."""
@@ -266,15 +284,14 @@ class Client:
     def save_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
         warn_of_misleading_step(job.task, timing)
-        schedules.ScheduleEdit.save(self, timing, job, given, connection).apply()
+        name, job = schedule_names.scoped_schedule(self, timing.name, job)
+        schedules.ScheduleEdit.save(self, timing, name, job, given, connection).apply()
 
     async def asave_schedule(self, timing: Timing, job: NewJob, given: Container[str], connection: object) -> None:
         check_may_write("saves a schedule")
         warn_of_misleading_step(job.task, timing)
-        caller = await self.acaller()
-        with caller():
-            edit = schedules.ScheduleEdit.save(self, timing, job, given, connection)
-        await edit.aapply()
+        name, job = await self.as_caller(partial(schedule_names.scoped_schedule, self, timing.name, job), job)
+        await schedules.ScheduleEdit.save(self, timing, name, job, given, connection).aapply()
 
     def declared_schedule(self, task: str, name: str) -> Timing | None:
         """Return the schedule that this app's code declares under this name."""
@@ -561,7 +578,7 @@ class Client:
     async def apost_to_key(
         self, job: NewJob, message: tuple[str, object, str | None], id_until: Duration, connection: object
     ) -> Job[Any] | None:
-        caller = await self.acaller()
+        caller = await self.acaller(job)
         with self._posting(job, message, id_until, connection, caller=caller) as (post, handle):
             if not self.app.eager:
                 return handle(await post.asend())

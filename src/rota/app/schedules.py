@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.app.client_protocol import ClientProtocol
+from rota.app.schedule_names import scoped_schedule, stored_name
 from rota.app.together import Together
 from rota.codec.json_values import check_size
 from rota.errors import NotSupported
@@ -21,7 +22,6 @@ from rota.rules.schedules import changes
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.options import INHERITABLE, all_except
 from rota.rules.schedules.runs import Timing
-from rota.rules.tenants import scoped_name, with_tenant
 from rota.stores.fallback import extended
 from rota.stores.sql.schedules.store import change_steps
 from rota.stores.transactions import (
@@ -66,13 +66,12 @@ class ScheduleEdit:
 
     @classmethod
     def save(
-        cls, client: ClientProtocol, timing: Timing, job: NewJob, given: Container[str], connection: object
+        cls, client: ClientProtocol, timing: Timing, name: str, job: NewJob, given: Container[str], connection: object
     ) -> ScheduleEdit:
+        """Return the edit that saves a schedule. `name` and `job` are those of `scoped_schedule`."""
         is_unnamed = timing.name is UNNAMED
-        if (tenant := client.tenant()) is not None:
-            timing = copy(timing)
-            timing.name = scoped_name(tenant, "name", timing.name)
-            job = replace(job, context=with_tenant(job.context, tenant))  # its key is scoped at each run
+        timing = copy(timing)
+        timing.name = name
 
         def rule(declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
             saved = changes.save(timing, job, declared, found, now, inherit=all_except(given))
@@ -87,13 +86,22 @@ class ScheduleEdit:
         cls, client: ClientProtocol, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
     ) -> ScheduleEdit:
         """Return the edit of `schedule_changes.pause`, `resume`, `delete` or `purge`."""
-        key = task_name(task), scoped_name(client.tenant(), "name", check_name("name", name))
+        key = task_name(task), stored_name(client, task_name(task), name)
+        return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
+
+    @classmethod
+    async def anamed(
+        cls, client: ClientProtocol, rule: Callable[..., ScheduleRecords], task: object, name: str, connection: object
+    ) -> ScheduleEdit:
+        """Async version of `named`."""
+        key = task_name(task), await client.as_caller(partial(stored_name, client, task_name(task), name))
         return cls(client, f"{rule.__name__}_schedule", *key, partial(rule, *key), connection)
 
     @classmethod
     def from_form(cls, client: ClientProtocol, task: str, name: str, form: ScheduleForm, *, new: bool) -> ScheduleEdit:
         """Return the edit that adds a schedule, or changes some fields of one. Validates the task and the arguments."""
-        key = check_name("task", task), check_name("name", name)
+        check_name("task", task)
+        check_name("name", name)
         options = undelayed(client.defaults(task))
         job = form.job(new_job("", task, "{}", None, options))
         if new or form.args is not None:
@@ -105,9 +113,11 @@ class ScheduleEdit:
             if options.computes_key and form.key is None:
                 template = new_job("", task, job.args, None, options)
                 job = replace(job, **{name: getattr(client.with_declared_key(template), name) for name in _KEY_FIELDS})
+            name, job = scoped_schedule(client, name, job)
             rule = partial(changes.add, form.timing(name), job, inherit=form.inherited(INHERITABLE))
-            return cls(client, "save_schedule", *key, rule, None)
-        return cls(client, "save_schedule", *key, partial(changes.edit, *key, form), None)
+            return cls(client, "save_schedule", task, name, rule, None)
+        name = stored_name(client, task, name)
+        return cls(client, "save_schedule", task, name, partial(changes.edit, task, name, form), None)
 
     def preview(self) -> ScheduleRecords:
         """Return the records as `apply` would leave them, or raise its error. Changes nothing."""

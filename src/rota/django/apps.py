@@ -7,12 +7,12 @@ from types import ModuleType
 
 from django.apps import AppConfig
 from django.core import checks
-from django.db.models.signals import pre_migrate
+from django.db.models.signals import post_migrate, pre_migrate
 
 from rota.django import sandbox
 from rota.django.aliases import get_alias, rota_aliases
 from rota.django.checks import check_backends
-from rota.django.migrate import migrate_stores
+from rota.django.migrate import migrate_stores, record_tenants
 from rota.django.names import free_label
 from rota.errors import ConfigError
 
@@ -29,6 +29,8 @@ class RotaConfig(AppConfig):  # type: ignore[misc]
     def ready(self) -> None:
         checks.register(check_backends, "rota")
         pre_migrate.connect(migrate_stores)
+        if self.apps.is_installed("django_tenants"):
+            post_migrate.connect(record_tenants)
         sandbox.remember_databases()
         for alias in map(get_alias, rota_aliases()):
             if alias.config.app is not None:  # its plain tasks enqueue without the backend, and need the sandbox too

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar, copy_context
+from types import MappingProxyType
 from typing import Any
 
 from django.conf import settings
@@ -14,6 +15,8 @@ from django.db import connections
 from django.db.backends.signals import connection_created
 from django.dispatch import receiver
 from django.utils import timezone, translation
+
+from rota.rules.tenants import Tenant
 
 Tenants = dict[str, tuple[Any, bool]]
 """The arguments of `set_tenant`, by database alias."""
@@ -24,6 +27,8 @@ _changes_session = re.compile(
 _watcher: ContextVar[SessionWatcher | None] = ContextVar("rota_session_watcher", default=None)
 caller_is_known: ContextVar[bool] = ContextVar("rota_caller_is_known", default=False)
 """Set while the connections have the caller's tenant. On an event loop, they are otherwise not those of the request."""
+identified: ContextVar[Mapping[str, Tenant]] = ContextVar("rota_identified_tenants", default=MappingProxyType({}))
+"""The tenants that were looked up for this call in the caller's own thread, by name."""
 
 
 @contextmanager
@@ -76,8 +81,9 @@ def active_tenants() -> Tenants:
 class CallerState:
     """The current language and time zone, and these tenants. Django shows none of them to another thread."""
 
-    def __init__(self, tenants: Tenants, *, is_known: bool) -> None:
+    def __init__(self, tenants: Tenants, *, is_known: bool, identities: Mapping[str, Tenant]) -> None:
         self._tenants = tenants
+        self._identities = identities
         self._is_known = is_known
         self._language = translation.get_language()
         self._zone = timezone.get_current_timezone()
@@ -86,6 +92,7 @@ class CallerState:
     def applied(self) -> Iterator[None]:
         with ExitStack() as stack:
             stack.callback(caller_is_known.reset, caller_is_known.set(self._is_known))
+            stack.callback(identified.reset, identified.set(self._identities))
             if self._language != translation.get_language():
                 stack.enter_context(translation.override(self._language))
             if self._zone is not timezone.get_current_timezone():

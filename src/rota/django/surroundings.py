@@ -16,8 +16,19 @@ from rota._utils.loops import running_loop
 from rota.app import Rota
 from rota.django import sandbox
 from rota.django.connections import own_thread, recycled_connections
-from rota.django.job_state import CallerState, SessionWatcher, active_tenants, default_locale, has_tenants, public_tenant
+from rota.django.job_state import (
+    CallerState,
+    SessionWatcher,
+    Tenants,
+    active_tenants,
+    default_locale,
+    has_tenants,
+    public_tenant,
+)
 from rota.execution.coroutines import called_by_asgiref, serving_thread
+from rota.model import NewJob
+from rota.rules.options import Options
+from rota.rules.tenants import Tenant, named_tenant
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.hooks.registry import Hook, When
 from rota.tasks.hooks.surroundings import Caller, RunOnLoop, Surroundings
@@ -38,6 +49,8 @@ def surroundings_of(app: Rota) -> DjangoSurroundings:
 class DjangoSurroundings(Surroundings):
     def __init__(self, app: Rota) -> None:
         self._app = app
+        self.identify: Callable[[str, Any], Tenant] | None = None
+        """Set by `tenants.instrument`. It takes a schema's name, and the connection's tenant if there is one."""
         self._contexts: list[ThreadContext] = []
         self._outermost = Hook(When.AROUND, self._around_task, None)
         app._hooks.prepend(self._outermost)
@@ -95,13 +108,29 @@ class DjangoSurroundings(Surroundings):
             connections.close_all()
 
     def caller(self) -> Caller:
-        return CallerState(active_tenants(), is_known=running_loop() is None).applied
-
-    async def acaller(self) -> Caller:
         tenants = active_tenants()
-        if not tenants and self._app._hooks.has_enqueue and has_tenants() and _can_await_thread():
-            return CallerState(await sync_to_async(active_tenants)(), is_known=True).applied
-        return CallerState(tenants, is_known=bool(tenants)).applied
+        return CallerState(tenants, is_known=running_loop() is None, identities=self._identities(tenants, None)).applied
+
+    async def acaller(self, call: Options | NewJob | None = None) -> Caller:
+        tenants = active_tenants()
+        if not (self._app._hooks.has_enqueue and has_tenants() and _can_await_thread()):
+            return CallerState(tenants, is_known=bool(tenants), identities={}).applied
+
+        def look_up() -> tuple[Tenants, dict[str, Tenant]]:
+            found = tenants or active_tenants()
+            return found, self._identities(found, None if call is None else named_tenant(call))
+
+        tenants, identities = await sync_to_async(look_up)()
+        return CallerState(tenants, is_known=True, identities=identities).applied
+
+    def _identities(self, tenants: Tenants, named: str | None) -> dict[str, Tenant]:
+        """Look these tenants up now, because the thread that needs them may be unable to query."""
+        if self.identify is None:
+            return {}
+        rows = {row.schema_name: row for row, _ in tenants.values()}
+        if named is not None:
+            rows.setdefault(named, None)
+        return {name: self.identify(name, row) for name, row in rows.items()}
 
     def _around_task(self, job: CurrentJob) -> Iterator[None] | AsyncIterator[None]:
         return _around_coroutine() if self._app.tasks[job.task].is_coroutine else _around_function()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from importlib import import_module
+from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -16,13 +16,15 @@ from rota._utils.loops import running_loop
 from rota.django.aliases import get_app, rota_aliases
 from rota.django.job_state import active_tenants, caller_is_known, has_tenants, public_tenant
 from rota.django.surroundings import surroundings_of
-from rota.errors import ConfigError
+from rota.django.tenant_identity import Identities, Replaced, load_tenant, tenant_connection, tenant_utils
+from rota.errors import ConfigError, StoreError
 from rota.model.control import Abandon
-from rota.rules.tenants import TENANT
+from rota.rules.tenants import TENANT, Tenant, tenant_in
 from rota.tasks.current_job import CurrentJob, running_job
 
 __all__ = ["instrument"]
 
+_NO_SCHEMA = "rota_deleted_tenant"
 _job_connections: WeakKeyDictionary[Any, str | None] = WeakKeyDictionary()
 """The connections that were set up for a running job or hook, each with the job's schema if that tenant is gone."""
 
@@ -37,8 +39,10 @@ def instrument() -> None:
         raise ConfigError("rota.django.tenants.instrument needs django-tenants: add django_tenants to INSTALLED_APPS")
     for app in map(get_app, {"default", *rota_aliases()}):
         if app._hooks.tenant is None:
-            app._hooks.scope_to(_callers_schema)
-            surroundings_of(app).add(_in_tenant)
+            identities = Identities(app)
+            app._hooks.scope_to(partial(_resolve, identities))
+            surroundings_of(app).identify = identities.identify
+            surroundings_of(app).add(partial(_in_tenant, identities))
 
 
 def is_instrumented(alias: str) -> bool:
@@ -62,7 +66,9 @@ def immediate_schema(metadata: Mapping[str, str]) -> str | None:
     """Return the schema in which a worker would run this caller's job, or `None` if Rota would select none."""
     if not has_tenants() or not is_instrumented("default"):
         return None
-    return _callers_schema() or _schema_in(metadata)
+    callers = _callers_schema()
+    _check_same(callers, metadata.get(TENANT) or None)
+    return callers or _schema_in(metadata)
 
 
 @contextmanager
@@ -73,18 +79,43 @@ def immediate_tenant(schema: str | None) -> Iterator[None]:
         for alias, tenant in callers.items():
             connections[alias].set_tenant(*tenant)
         if schema is not None and running_loop() is None:  # Django allows no query on an event loop
-            _connection().set_tenant(_load_tenant(schema))
+            tenant_connection().set_tenant(load_tenant(schema))
         yield
 
 
+def _resolve(identities: Identities, named: str | None) -> Tenant | None:
+    """Return the tenant of a write or a lookup: the caller's, or else the one that the call names."""
+    callers = _callers_schema()
+    _check_same(callers, named)
+    if callers is None:
+        return None if named is None else identities.identify(named, None)
+    job = running_job()
+    if job is not None and _schema() is None:  # this thread or event loop has no connection of the job
+        return tenant_in(job.metadata)
+    return identities.identify(callers, tenant_connection().tenant)
+
+
+def _check_same(callers: str | None, named: str | None) -> None:
+    if callers is not None and named not in (None, callers):
+        raise ConfigError(
+            f"this call is made in the tenant {callers!r}, but its metadata names the tenant {named!r}: make it inside "
+            f"schema_context({named!r}), or remove that metadata"
+        )
+
+
 @contextmanager
-def _in_tenant(job: CurrentJob, is_hook: bool) -> Iterator[None]:
-    connection = _connection()
+def _in_tenant(identities: Identities, job: CurrentJob, is_hook: bool) -> Iterator[None]:
+    connection = tenant_connection()
     missing = None
     if schema := _schema_in(job.metadata):
         try:
-            connection.set_tenant(_load_tenant(schema))
-        except (Abandon, DatabaseError) as error:
+            connection.set_tenant(identities.owner_of(job, schema))
+        except Replaced as error:
+            if not is_hook:
+                raise Abandon(str(error)) from None
+            missing = _NO_SCHEMA  # the hook must not reach the later tenant of that name
+            connection.set_schema(missing, include_public=False)
+        except (Abandon, DatabaseError, StoreError) as error:
             if not is_hook:
                 raise
             connection.set_schema(schema, include_public=False)  # the hook may report this very failure
@@ -99,33 +130,21 @@ def _in_tenant(job: CurrentJob, is_hook: bool) -> Iterator[None]:
             del _job_connections[connection]
 
 
-def _load_tenant(schema: str) -> Any:
-    tenants = _utils().get_tenant_model()._base_manager.using(_utils().get_tenant_database_alias())
-    tenant = tenants.filter(schema_name=schema).first()
-    if tenant is None or not _utils().schema_exists(schema):  # Postgres would skip a missing schema, and use the public one
-        raise Abandon(f"the tenant {schema!r} no longer exists")
-    return tenant
-
-
-def _connection() -> Any:
-    return connections[_utils().get_tenant_database_alias()]
-
-
 def _schema() -> str | None:
-    schema: str = _connection().schema_name
-    return None if schema == _utils().get_public_schema_name() else schema
+    schema: str = tenant_connection().schema_name
+    return None if schema == tenant_utils().get_public_schema_name() else schema
 
 
 def _callers_schema() -> str | None:
     """The tenant of async code is set in the thread of its queries, which a blocking call on the event loop cannot ask."""
     schema = _schema()
     if schema is not None:
-        if _job_connections.get(_connection()) == schema:  # the job would fail too, and call the same hook
+        if _job_connections.get(tenant_connection()) == schema:  # the job would fail too, and call the same hook
             raise ConfigError(f'the tenant {schema!r} no longer exists: make this call inside schema_context("public")')
         return schema
     is_on_loop = running_loop() is not None
     if (job := running_job()) is not None:
-        has_left_tenant = not is_on_loop and (_connection() in _job_connections or caller_is_known.get())
+        has_left_tenant = not is_on_loop and (tenant_connection() in _job_connections or caller_is_known.get())
         return None if has_left_tenant else _schema_in(job.metadata)
     if not is_on_loop:
         return None
@@ -139,9 +158,4 @@ def _callers_schema() -> str | None:
 
 def _schema_in(metadata: Mapping[str, str]) -> str | None:
     schema = metadata.get(TENANT)
-    return None if schema == _utils().get_public_schema_name() else schema
-
-
-def _utils() -> Any:
-    """Not a `LazyModule`, which every worker would import: django-tenants is optional."""
-    return import_module("django_tenants.utils")
+    return None if schema == tenant_utils().get_public_schema_name() else schema

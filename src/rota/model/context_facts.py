@@ -52,5 +52,7 @@ METADATA = Fact("rota.metadata", dict[str, str])
 """The strings that `using(metadata=…)` and `on_enqueue` hooks attached."""
 PARAMETERS = Fact("rota.parameters", list[str])
 """The parameters that the positional arguments of a Django task were for. The last may be such as `*items`."""
+SAVED_IN_PUBLIC = Fact("rota.saved_in_public", bool)
+"""Set if an app with tenants has saved the job's schedule outside any tenant."""
 POSITIONAL = Fact("rota.positional", int)
 """How many arguments the caller passed by position."""

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
@@ -10,7 +11,7 @@ from rota._utils.lazy_modules import LazyModule
 from rota.model import NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.model.context_facts import METADATA
-from rota.rules.options import NAME_LIMIT, check_name
+from rota.rules.options import NAME_LIMIT, Options, check_name
 
 if TYPE_CHECKING:
     import hashlib
@@ -19,21 +20,34 @@ else:
 
 TENANT = "tenant"
 """The name of the tenant in a job's metadata."""
+TENANT_ID = "rota.tenant_id"
+"""The `Tenant.id` in a job's metadata, if its tenant has one."""
+SCOPED = "rota.tenant"
+"""How the stored names of all tenants begin."""
 
 
-def prefix_of(tenant: str | None) -> str:
+class Tenant(NamedTuple):
+    """The owner of jobs, keys and schedules."""
+
+    name: str
+    id: str | None = None
+    """Tells a later tenant of this name from the first. The first has none, so it owns what was stored by the name alone."""
+
+
+def prefix_of(tenant: Tenant | None) -> str:
     """Return how the tenant's names begin. No tenant's prefix begins with another's."""
     if tenant is None:
         return ""
-    escaped = tenant.replace("%", "%25").replace(":", "%3A")
-    return f"rota.tenant:{escaped}:"
+    if tenant.id is None:
+        return f"{SCOPED}:{_escaped(tenant.name)}:"
+    return f"{SCOPED}.{_escaped(tenant.id)}:{_escaped(tenant.name)}:"
 
 
-def scoped_name(tenant: str | None, kind: str, name: str) -> str:
+def scoped_name(tenant: Tenant | None, kind: str, name: str) -> str:
     """Return a name as it is stored. The tenant's stored names stay, so that a job's `key` can be passed back.
 
-    >>> scoped_name("acme", "key", "order:1")
-    'rota.tenant:acme:order:1'
+    >>> scoped_name(Tenant("acme"), "key", "order:1"), scoped_name(Tenant("acme", "7"), "key", "order:1")
+    ('rota.tenant:acme:order:1', 'rota.tenant.7:acme:order:1')
     """
     prefix = prefix_of(tenant)
     if tenant is None or check_name(kind, name).startswith(prefix):
@@ -43,22 +57,43 @@ def scoped_name(tenant: str | None, kind: str, name: str) -> str:
     return prefix + name
 
 
-def tenant_of(job: NewJob) -> str | None:
-    return (METADATA.read(job.context) or {}).get(TENANT)
+def tenant_in(metadata: Mapping[str, str]) -> Tenant | None:
+    """Return the tenant that a stored job's metadata has."""
+    name = metadata.get(TENANT)
+    return Tenant(name, metadata.get(TENANT_ID)) if name else None
 
 
-def with_tenant(context: str | None, tenant: str) -> str:
+def tenant_of(context: str | None) -> Tenant | None:
+    """Return the tenant that a stored job's context has. The context must be whole."""
+    return tenant_in(METADATA.read(context) or {})
+
+
+def named_tenant(call: Options | NewJob) -> str | None:
+    """Return the name of the tenant that a call asks for in its metadata."""
+    metadata = dict(call.metadata) if isinstance(call, Options) else METADATA.read(call.context) or {}
+    return metadata.get(TENANT) or None
+
+
+def with_tenant(context: str | None, tenant: Tenant) -> str:
     """Return a job's context with the tenant in its metadata."""
+    own = {TENANT: tenant.name}
+    if tenant.id is not None:
+        own[TENANT_ID] = tenant.id
     if context is not None and (metadata := METADATA.read(context)):
-        return METADATA.replace(context, metadata | {TENANT: tenant})
-    return METADATA.add(context, {TENANT: tenant})
+        metadata.pop(TENANT_ID, None)
+        return METADATA.replace(context, metadata | own)
+    return METADATA.add(context, own)
 
 
-def scoped_job(tenant: str, job: NewJob) -> NewJob:
+def scoped_job(tenant: Tenant, job: NewJob) -> NewJob:
     """Return a job that shares no key, sequence or batch with another tenant's."""
     context = with_tenant(job.context, tenant)
     if context.startswith(BATCH_PREFIX):
-        context = in_subgroup(context, tenant)
+        context = in_subgroup(context, tenant.name if tenant.id is None else tenant)
     key = job.key and scoped_name(tenant, "key", job.key)
     sequence = job.sequence and scoped_name(tenant, "sequence", job.sequence)
     return replace(job, context=context, key=key, sequence=sequence)
+
+
+def _escaped(text: str) -> str:
+    return text.replace("%", "%25").replace(":", "%3A")

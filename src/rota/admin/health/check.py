@@ -32,6 +32,7 @@ from rota.admin.health.problems.schedules import (
 from rota.admin.health.problems.stalls import stalled_worker, stalled_workers
 from rota.admin.health.problems.store import store_warning, transfer_locked, unconfirmed_jobs
 from rota.admin.health.problems.tasks import awaited_versions, unknown_tasks
+from rota.admin.health.problems.tenants import unscoped_names
 from rota.admin.health.problems.throttling import throttled_tasks
 from rota.admin.health.problems.workers import (
     crashed_workers,
@@ -178,6 +179,7 @@ def check_jobs(
         found += growing_backlogs(store, [count for count in counts if count.queue not in stuck], current)
     if ages and tasks and now is None:  # without the app's code its retention is unknown, and a test prunes nothing
         found += unpruned_jobs(store, ages)
+    found += unscoped_names(store, current)
     found += stuck_sequences(store, retried)
     found += stranded_followers(stranded_jobs(store, cancelled))
     return [problem for problem in found if problem.name not in ignore]

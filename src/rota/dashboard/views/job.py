@@ -29,7 +29,7 @@ from rota.dashboard.views.jobs import actions_for
 from rota.errors import JobNotFound, MoveRefused, WaitTimeout
 from rota.model import State, Transition
 from rota.model.batches import BATCH_NAME
-from rota.model.context_facts import POSITIONAL, SCHEDULE
+from rota.model.context_facts import POSITIONAL, SAVED_IN_PUBLIC, SCHEDULE
 from rota.model.legacy_causes import cancelled_by
 from rota.rules.logs import LEVELS, matches
 from rota.stores.fallback import extended
@@ -55,7 +55,7 @@ def show(page: Page, id: str) -> Response:
     around = [] if graph is None else [member.row for row in graph.rows for node in row for member in node.members]
     context = job.context and page.site.redactor.payload(job.context)
     if isinstance(context, dict):
-        for name in (SCHEDULE.name, POSITIONAL.name, BATCH_NAME):
+        for name in (SCHEDULE.name, POSITIONAL.name, SAVED_IN_PUBLIC.name, BATCH_NAME):
             context.pop(name, None)
     logs = {run: list(lines) for run, lines in groupby(shown_log(page.store, id, page.site.redactor), attrgetter("run"))}
     level, text = page.request.args.get("level"), page.request.args.get("text", "")

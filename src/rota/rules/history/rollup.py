@@ -21,6 +21,8 @@ from rota.rules.history.series import (
     RESUMED,
     STREAKS,
     STREAKS_VERSION,
+    TENANTS,
+    TENANTS_SINCE,
     WORKERS,
 )
 from rota.rules.queues.pauses import is_queue_paused, last_resume
@@ -188,6 +190,8 @@ def all_series(index: Index) -> list[str]:
         STREAKS,
         STREAKS_VERSION,
         APP_RETENTIONS,
+        TENANTS,
+        TENANTS_SINCE,
         AUDIT,
         AUDIT_SUBJECTS,
         *AUDIT_JOBS,

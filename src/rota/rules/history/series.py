@@ -13,6 +13,8 @@ STREAKS, STREAKS_VERSION = "streaks", "streaks-version"
 """One row for each task, and the row that every change of them swaps; see `rota.rules.history.streaks`."""
 APP_RETENTIONS = "app-retentions"
 """One row for all tasks; see `rota.stores.shared.app_retentions`."""
+TENANTS, TENANTS_SINCE = "tenants", "tenants-since"
+"""One row for each tenant's name, and one for all; see `rota.stores.shared.tenants`."""
 AUDIT, AUDIT_SUBJECTS = "audit", "audit-subjects"
 AUDIT_JOBS = tuple(f"audit-jobs-{shard}" for shard in range(32))
 """The audit log; see `rota.admin.audit`."""

@@ -14,9 +14,9 @@ from msgspec.structs import replace
 from rota.codec.values import brief
 from rota.model import Inserted, NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
-from rota.model.context_facts import METADATA
+from rota.model.context_facts import METADATA, SCHEDULE
 from rota.rules.options import Options
-from rota.rules.tenants import scoped_job, tenant_of
+from rota.rules.tenants import Tenant, named_tenant, scoped_job, tenant_of
 from rota.tasks.hooks.registry import EnqueueCall, Hook, Hooks, When
 from rota.tasks.hooks.surroundings import Caller
 
@@ -52,11 +52,11 @@ class HookedEnqueue:
         self._entered: list[tuple[Hook, Generator[None, None, None]]] = []
         self._metadata: str | None = None
         self._warned = False
-        self._has_tenants = hooks.tenant is not None
-        self._tenant = None
-        if hooks.tenant is not None and schedule is None:  # a scheduled run has no caller
-            with caller():
-                self._tenant = hooks.tenant()
+        self._resolve_tenant = hooks.tenant
+        self._tenants: dict[str | None, Tenant | None] = {}
+        """The results of `_resolve_tenant`, by the name that a job asks for."""
+        if hooks.tenant is not None:
+            self._tenant_for(options)  # now, because the jobs may be stamped in another thread
 
     def __enter__(self) -> HookedEnqueue:
         token = _in_hook.set(True)
@@ -84,9 +84,18 @@ class HookedEnqueue:
 
     def stamp(self, job: NewJob) -> NewJob:
         """Return the job with the hooks' metadata and its tenant. The tenant is added even beyond `max_payload`."""
-        if self._has_tenants and (tenant := self._tenant or tenant_of(job)):
+        if self._resolve_tenant is not None and (tenant := self._tenant_for(job)) is not None:
             return scoped_job(tenant, self._with_metadata(job))
         return self._with_metadata(job)
+
+    def _tenant_for(self, call: Options | NewJob) -> Tenant | None:
+        if isinstance(call, NewJob) and SCHEDULE.read(call.context) is not None:  # a run belongs to its schedule's tenant
+            return tenant_of(call.context)
+        named = named_tenant(call)
+        if named not in self._tenants and self._resolve_tenant is not None:
+            with self._caller():
+                self._tenants[named] = self._resolve_tenant(named)
+        return self._tenants[named]
 
     def _with_metadata(self, job: NewJob) -> NewJob:
         """Return the job with the hooks' metadata, or unchanged if that would exceed `max_payload`."""
@@ -111,7 +120,7 @@ class HookedEnqueue:
 
     def stamp_all(self, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
         """Stamp each job as it is read."""
-        return jobs if self._metadata is None and not self._has_tenants else map(self.stamp, jobs)
+        return jobs if self._metadata is None and self._resolve_tenant is None else map(self.stamp, jobs)
 
     def stored(self, jobs: Sequence[Inserted]) -> None:
         """Make the result of the call available to the hooks."""

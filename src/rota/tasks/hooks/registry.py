@@ -17,7 +17,7 @@ from rota.errors import ConfigError
 from rota.model import Failure, Inserted
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.declaration.origin import Origin, current_origin
-from rota.tasks.hooks.surroundings import Surroundings
+from rota.tasks.hooks.surroundings import ResolveTenant, Surroundings
 from rota.tasks.resources.resource import as_context_manager
 
 
@@ -143,8 +143,8 @@ class Hooks:
         self.surroundings = Surroundings()
         self.has_enqueue = False
         """Whether there is an `on_enqueue` hook, or `tenant`."""
-        self.tenant: Callable[[], str | None] | None = None
-        """An integration's function that returns the caller's tenant, if it has one."""
+        self.tenant: ResolveTenant | None = None
+        """An integration's function that returns the tenant of a call, if it has one."""
         self.has_before = False
         """Whether there is an `around` or `on_start` hook. An attribute, because it is read for every job."""
         self.has_after = False
@@ -181,7 +181,7 @@ class Hooks:
         self._all.insert(position, hook)
         self.has_before = True
 
-    def scope_to(self, tenant: Callable[[], str | None]) -> None:
+    def scope_to(self, tenant: ResolveTenant) -> None:
         """Give each new job its caller's tenant."""
         self.tenant = tenant
         self.has_enqueue = True

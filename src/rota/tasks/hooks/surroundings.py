@@ -7,12 +7,17 @@ from contextlib import AbstractContextManager, nullcontext
 from contextvars import Context
 from typing import Any
 
+from rota.model import NewJob
+from rota.rules.options import Options
+from rota.rules.tenants import Tenant
 from rota.tasks.current_job import CurrentJob
 
 RunOnLoop = Callable[[Coroutine[Any, Any, Any], Context], Any]
 """Runs a coroutine in this context, and blocks until it has ended."""
 Caller = Callable[[], AbstractContextManager[object]]
 """Gives the current thread the state of the code that enqueues a job, for a block without an `await`."""
+ResolveTenant = Callable[[str | None], Tenant | None]
+"""Returns the caller's tenant, or else the one whose name it is given. Raises `ConfigError` if the two differ."""
 
 
 class Surroundings:
@@ -33,6 +38,6 @@ class Surroundings:
         """Capture the caller's state for `on_enqueue` hooks that run in another thread."""
         return nullcontext
 
-    async def acaller(self) -> Caller:
-        """Async version of `caller`."""
+    async def acaller(self, call: Options | NewJob | None = None) -> Caller:
+        """Async version of `caller`. It also looks up the tenant that `call` names, which would block the event loop later."""
         return nullcontext

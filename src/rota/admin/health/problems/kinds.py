@@ -100,6 +100,8 @@ class ProblemKind(StrEnum):
     """A schedule's later runs do not succeed, because one job hangs or holds its key."""
     STRANDED = "stranded", Subject.JOBS
     """Followers are still cancelled, although the job that cancelled them has been retried."""
+    TENANT_NAMES = "tenant-names", Subject.JOBS
+    """Lasting keys or stored schedules are from before tenants were kept apart, so no tenant's call matches them."""
     STUCK_QUEUE = "stuck-queue", Subject.HANG
     """A queue has due jobs and live workers, but has not moved for five minutes."""
     LONG_RUNNING = "long-running", Subject.HANG

@@ -21,6 +21,8 @@ from rota.rules.history.series import (
     STACK_REQUESTS,
     STACKS,
     SUPERVISOR_REQUESTS,
+    TENANTS,
+    TENANTS_SINCE,
 )
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer import store as transfer
@@ -28,9 +30,9 @@ from rota.stores.shared import transfer_lock
 
 _URGENT = frozenset(
     {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
-    | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION}
+    | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE}
 )
-"""The series of an operator's commands, pruning and jobs' ends. They are written even at the server's memory limit."""
+"""The series of an operator's commands, pruning and running jobs. They are written even at the server's memory limit."""
 
 
 class RedisHistory(RedisFeature):

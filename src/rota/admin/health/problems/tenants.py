@@ -1,0 +1,83 @@
+"""`tenant-names`: lasting keys and stored schedules from before tenants were kept apart, which no tenant's call matches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+
+from rota._utils.clock import Micros
+from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity, join_names
+from rota.errors import StoreError
+from rota.model.context_facts import SAVED_IN_PUBLIC
+from rota.model.lasting_keys import NO_TASK
+from rota.rules.tenants import SCOPED, tenant_of
+from rota.stores.base import Store
+from rota.stores.fallback import extended
+from rota.stores.shared.tenants import tenants_since
+
+_NAMES_AT_ONCE = 100
+_MAX_READS = 50
+"""The most reads of keys, and of schedules, in one check."""
+_AFTER_SCOPED = SCOPED + ";"
+"""Sorts just after the names of all tenants."""
+
+Name = tuple[str, str]
+"""A task, with a key or the name of a schedule."""
+
+
+def unscoped_names(store: Store, now: Micros) -> list[Problem]:
+    """Report what may be a tenant's although it has no tenant. Only the project knows whose it is."""
+    since = None
+    with suppress(StoreError):  # a database role may lack the grant
+        since = tenants_since(store)
+    if since is None:
+        return []
+    return [*_old_keys(store, since, now), *_old_schedules(store)]
+
+
+def _old_keys(store: Store, since: Micros, now: Micros) -> list[Problem]:
+    def read(after: Name) -> list[Name]:
+        return [(key.task, key.key) for key in extended(store).list_keys(_NAMES_AT_ONCE, after)]
+
+    tasks = set()
+    for names in _without_tenant(read, after=(NO_TASK, "~")):  # the keys of requests have no task
+        tasks |= {key.task for key in extended(store).find_keys(names) if key.created_at < since and key.holds_at(now)}
+    if not tasks:
+        return []
+    text = (
+        f"lasting keys of {join_names(sorted(tasks))} may be older than tenants.instrument(), so their work can run again in a "
+        "tenant. List them with `rota keys`. For each that is a tenant's, enqueue a delayed job with that key in the tenant, "
+        "cancel the job, and release the old key. If all are the public schema's, ignore this problem"
+    )
+    return [Problem(ProblemKind.TENANT_NAMES, text, severity=Severity.WARNING, subject="keys")]
+
+
+def _old_schedules(store: Store) -> list[Problem]:
+    def read(after: Name) -> list[Name]:
+        return extended(store).schedule_keys(_NAMES_AT_ONCE, after)
+
+    tasks = set()
+    for names in _without_tenant(read, after=("", "")):
+        for schedule in extended(store).stored_schedules(names):
+            if tenant_of(schedule.job.context) is None and not SAVED_IN_PUBLIC.read(schedule.job.context):
+                tasks.add(schedule.job.task)
+    if not tasks:
+        return []
+    text = (
+        f"stored schedules of {join_names(sorted(tasks))} may be older than tenants.instrument(), so they run in the public "
+        "schema, and saving one in a tenant adds a second. List them with `rota schedules`. Save each again in its own schema, "
+        "and delete the old one if that is a tenant"
+    )
+    return [Problem(ProblemKind.TENANT_NAMES, text, severity=Severity.WARNING, subject="schedules")]
+
+
+def _without_tenant(read: Callable[[Name], list[Name]], after: Name) -> Iterator[list[Name]]:
+    """Yield pages of the names that have no tenant's prefix. `read` returns the names that follow one."""
+    for _ in range(_MAX_READS):
+        if not (page := read(after)):
+            return
+        if names := [(task, name) for task, name in page if not name.startswith(SCOPED)]:
+            yield names
+        task, name = after = page[-1]
+        if name.startswith(SCOPED):
+            after = max(after, (task, _AFTER_SCOPED))

@@ -1,0 +1,80 @@
+"""Finds the name under which a schedule is stored, in an app with tenants."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from rota.app.client_protocol import ClientProtocol
+from rota.errors import ConfigError
+from rota.model import NewJob, ScheduleKey
+from rota.model.context_facts import SAVED_IN_PUBLIC
+from rota.rules.options import check_name
+from rota.rules.tenants import SCOPED, Tenant, named_tenant, scoped_name, tenant_of, with_tenant
+from rota.stores.base import ExtendedStore
+from rota.stores.fallback import extended
+
+_PAGE = 1_000
+
+
+def stored_name(client: ClientProtocol, task: str, name: str) -> str:
+    """Return the stored name of the caller's schedule. In an app with tenants, this reads the store."""
+    check_name("name", name)
+    if not client.has_tenants() or client.app.eager:
+        return name
+    store = extended(client.app.store)
+    if (tenant := client.tenant()) is not None:
+        return _name_in_tenant(store, task, name, tenant, is_public=False)
+    if name.startswith(SCOPED) or client.declared_schedule(task, name) is not None:
+        return name
+    return _name_in_public(store, task, name)
+
+
+def scoped_schedule(client: ClientProtocol, name: str, job: NewJob) -> tuple[str, NewJob]:
+    """Return the name and the job with which to save a schedule. The job's key is scoped at each run."""
+    if not client.has_tenants() or client.app.eager:
+        return name, job
+    is_public = client.tenant() is None
+    if is_public:
+        job = replace(job, context=SAVED_IN_PUBLIC.add(job.context, True))
+    if (tenant := client.tenant(named_tenant(job))) is None:
+        return name, job
+    name = _name_in_tenant(extended(client.app.store), job.task, name, tenant, is_public=is_public)
+    return name, replace(job, context=with_tenant(job.context, tenant))
+
+
+def _name_in_tenant(store: ExtendedStore, task: str, name: str, tenant: Tenant, *, is_public: bool) -> str:
+    """A schedule whose metadata names the tenant may have a name without a prefix, from 0.6.0 or from before `instrument`."""
+    scoped = scoped_name(tenant, "name", name)
+    found = store.stored_schedules(list({(task, name), (task, scoped)}))
+    own = {each.state.name for each in found if tenant_of(each.job.context) == tenant}
+    if name in own and (is_public or scoped not in own):
+        return name
+    return scoped
+
+
+def _name_in_public(store: ExtendedStore, task: str, name: str) -> str:
+    """Unless it has a schedule of that name itself, the public schema means the one that it has saved for a tenant."""
+    if store.stored_schedules([(task, name)]):
+        return name
+    found = []
+    for keys in _scoped_keys(store, task):
+        for each in store.stored_schedules([key for key in keys if key[1].endswith(f":{name}")]):
+            has_name = each.state.name == scoped_name(tenant_of(each.job.context), "name", name)
+            if has_name and SAVED_IN_PUBLIC.read(each.job.context):
+                found.append(each.state.name)
+        if len(found) > 1:
+            raise ConfigError(
+                f"task {task} has a schedule named {name!r} for several tenants: make this call in the tenant's schema, or "
+                f"pass a stored name, such as {found[0]!r}"
+            )
+    return found[0] if found else name
+
+
+def _scoped_keys(store: ExtendedStore, task: str) -> Iterator[list[ScheduleKey]]:
+    """Yield pages of the keys of a task's schedules that have a tenant's prefix."""
+    after = (task, SCOPED)
+    while keys := [key for key in store.schedule_keys(_PAGE, after) if key[0] == task and key[1].startswith(SCOPED)]:
+        yield keys
+        after = keys[-1]

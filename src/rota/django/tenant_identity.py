@@ -1,0 +1,144 @@
+"""Tells a tenant of django-tenants from a deleted one that had its schema's name, by their primary keys."""
+
+from __future__ import annotations
+
+import logging
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from importlib import import_module
+from typing import Any
+
+from django.db import connections
+
+from rota._utils.clock import Micros
+from rota._utils.loops import running_loop
+from rota.app import Rota
+from rota.django.job_state import caller_is_known, identified
+from rota.errors import StoreError, StoreUnavailable
+from rota.model import ScheduleRecords
+from rota.model.context_facts import SCHEDULE
+from rota.model.control import Abandon
+from rota.rules.schedules import changes
+from rota.rules.tenants import Tenant, tenant_in, tenant_of
+from rota.stores.fallback import extended
+from rota.stores.shared.tenants import first_tenant
+from rota.tasks.current_job import CurrentJob
+
+log = logging.getLogger("rota")
+
+
+class Replaced(Exception):
+    """The job's tenant was deleted, and another has its name."""
+
+
+class Identities:
+    """The tenants of one app. Its store records which tenant was the first to have each name."""
+
+    def __init__(self, app: Rota) -> None:
+        self._app = app
+        self._first_ids: dict[str, str] = {}
+
+    def identify(self, name: str, row: Any) -> Tenant:
+        """Return the tenant of a schema. Without a model instance in `row`, as in `schema_context`, that takes a query."""
+        if (known := identified.get().get(name)) is not None:
+            return known
+        if self._app.eager or name == tenant_utils().get_public_schema_name():
+            return Tenant(name)
+        pk = getattr(row, "pk", None)
+        if pk is None:
+            pk = _current_pk(name)
+        if pk is None or self._first_id(name, str(pk)) == str(pk):
+            return Tenant(name)
+        return Tenant(name, str(pk))
+
+    def owner_of(self, job: CurrentJob, name: str) -> Any:
+        """Return the model instance of a job's tenant.
+
+        If that tenant was deleted, this pauses the job's stored schedule, and raises `Abandon` or `Replaced`.
+        """
+        row = _tenants().filter(schema_name=name).first()
+        run = SCHEDULE.read(job._claimed.context)
+        schedule = None if run is None else run[0]
+        if schedule is not None and self._app._client.declared_schedule(job.task, schedule) is not None:
+            return _with_schema(row, name)  # code can only mean the present tenant of that name
+        owner = tenant_in(job.metadata)
+        assert owner is not None
+        if row is not None and str(row.pk) == (owner.id or self._first_id(name, str(row.pk))):
+            return _with_schema(row, name)
+        if schedule is not None:
+            self._pause(job.task, schedule, owner)
+        if row is None:
+            raise Abandon(f"the tenant {name!r} no longer exists")
+        raise Replaced(
+            f"the tenant {name!r} no longer exists, and another has its name: if that is the same customer, give it back its "
+            f"primary key, {owner.id or self._first_ids[name]}"
+        )
+
+    def _first_id(self, name: str, id: str) -> str:
+        if self._app.eager:
+            return id
+        if name not in self._first_ids:
+            try:
+                self._first_ids[name] = first_tenant(self._app.store, name, id, self._app.now())
+            except StoreUnavailable:
+                raise
+            except StoreError as error:  # a database role may lack the grant
+                log.warning("the tenant %r cannot be told from an earlier one of that name: %s", name, error)
+                self._first_ids[name] = id
+        return self._first_ids[name]
+
+    def _pause(self, task: str, name: str, owner: Tenant) -> None:
+        def pause(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
+            if found.stored is None or tenant_of(found.stored.job.context) != owner:
+                return found
+            return changes.pause(task, name, None, found, now)
+
+        with suppress(StoreError):  # its next run tries again
+            if extended(self._app.store).change_schedule((task, name), pause, self._app.now()):
+                log.warning("schedule %s of %s is paused, because the tenant %r no longer exists", name, task, owner.name)
+
+
+def load_tenant(name: str) -> Any:
+    """Return the model instance of the present tenant of a name. Raises `Abandon` if there is none."""
+    return _with_schema(_tenants().filter(schema_name=name).first(), name)
+
+
+def tenant_ids() -> dict[str, str]:
+    """Return the primary keys of all tenants, by name."""
+    return {name: str(pk) for name, pk in _tenants().values_list("schema_name", "pk")}
+
+
+def tenant_connection() -> Any:
+    return connections[tenant_utils().get_tenant_database_alias()]
+
+
+def tenant_utils() -> Any:
+    """Not a `LazyModule`, which every worker would import: django-tenants is optional."""
+    return import_module("django_tenants.utils")
+
+
+def _with_schema(row: Any, name: str) -> Any:
+    if row is None or not tenant_utils().schema_exists(name):  # Postgres would skip a missing schema, and use the public one
+        raise Abandon(f"the tenant {name!r} no longer exists")
+    return row
+
+
+def _current_pk(name: str) -> Any:
+    def query() -> Any:
+        return _tenants().filter(schema_name=name).values_list("pk", flat=True).first()
+
+    def query_and_disconnect() -> Any:
+        try:
+            return query()
+        finally:
+            connections.close_all()
+
+    if running_loop() is None and not caller_is_known.get():
+        return query()
+    # Django allows no query on an event loop, and nothing would close a connection of one of Rota's threads.
+    with ThreadPoolExecutor(1) as executor:
+        return executor.submit(query_and_disconnect).result()
+
+
+def _tenants() -> Any:
+    return tenant_utils().get_tenant_model()._base_manager.using(tenant_utils().get_tenant_database_alias())

@@ -1,0 +1,49 @@
+"""Stores which tenant was the first to have each name, and since when the store has kept tenants apart."""
+
+from __future__ import annotations
+
+from msgspec import json
+
+from rota._utils.clock import Micros
+from rota.rules.history.series import TENANTS, TENANTS_SINCE, position_of
+from rota.stores.base import Store
+from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
+
+
+def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
+    """Return the id of the first tenant that had this name, which is `id` if the store knew none."""
+    if (table := series_table(store)) is None:
+        return id
+    position = position_of(name)
+    while True:
+        _, rows = table.read([SeriesRange(TENANTS, position, position)])
+        if rows:
+            return next((first for _, first in decoded(rows, TENANTS, str)), id)
+        _begin(table, now)
+        if table.swap(None, SeriesRow(TENANTS, position, json.encode(id).decode()), [], []):
+            return id
+
+
+def store_tenants(store: Store, ids: dict[str, str], now: Micros | None) -> None:
+    """Record these tenants, given as ids by name, unless their names are known."""
+    if (table := series_table(store)) is None:
+        return
+    _begin(table, now)
+    known = {row.position for row in table.read([SeriesRange(TENANTS)])[1]}
+    for name, id in ids.items():
+        if position_of(name) not in known:
+            first_tenant(store, name, id, now)
+
+
+def tenants_since(store: Store) -> Micros | None:
+    """Return when tenants were first recorded, if ever."""
+    if (table := series_table(store)) is None:
+        return None
+    _, rows = table.read([SeriesRange(TENANTS_SINCE)])
+    return next((since for _, since in decoded(rows, TENANTS_SINCE, int)), None)
+
+
+def _begin(table: SeriesTable, now: Micros | None) -> None:
+    current, rows = table.read([SeriesRange(TENANTS_SINCE)], now)
+    if not rows:
+        table.swap(None, SeriesRow(TENANTS_SINCE, 0, str(current)), [], [])
