@@ -297,7 +297,9 @@ with django.test.override_settings(TASKS={"default": {"BACKEND": "rota.django.Im
 @pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it")
 def test_django_tenants_with_own_hooks_and_with_instrument(postgres_server: PostgresServer, folder: Path) -> None:
     [guide] = [
-        code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "tenants.instrument()" in code
+        code
+        for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+        if "tenants.instrument(confine=True)" in code
     ]
     (folder / "shop/recipe.py").write_text(RECIPE)
     (folder / "shop/guide.py").write_text(guide)

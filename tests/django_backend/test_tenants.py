@@ -162,3 +162,175 @@ assert [each.status == "paused" for each in app.schedules()] == [True, False]
 assert all("another has its name" in job.reason for job in app.jobs(status="failed"))
 assert set(hooked) == {"rota_deleted_tenant"}
 """)
+
+
+THREE_JOBS = """
+import inspect, json
+from rota import JobNotFound, Rota, Transition, current_job, testing
+from rota.admin import where
+
+def enqueue_in(schema, **options):
+    with schema_context(schema):
+        return note.using(**options).enqueue(schema)
+
+def rota(*args):
+    call_command("rota", *args, stdout=(out := io.StringIO()))
+    return out.getvalue()
+
+own, foreign, public = (enqueue_in(name, key="k", sequence="s") for name in ("bolt", "acme", "public"))
+"""
+
+
+def test_a_confined_tenant_reaches_only_its_own_jobs(run: Callable[[str], str]) -> None:
+    run(f"""
+tenants.instrument(confine=True)
+tenants.instrument()
+{THREE_JOBS}
+from contextlib import nullcontext
+from django.core.management import CommandError
+newest = enqueue_in("bolt", metadata={{f"padding{{n}}": "x" * 200 for n in range(15)}})
+by_id = [
+    lambda job: app.get(job.id), lambda job: app.cancel(job.id), lambda job: app.retry(job.id, followers=True),
+    lambda job: app.delete(job.id), lambda job: app.edit(job.id, priority=1), lambda job: app.signal(job.id, "go"),
+    lambda job: job.post("inbox", 1), lambda job: job.logs(), lambda job: job.explain(), lambda job: job.stack(),
+    lambda job: list(job.stream("out", follow=False)), lambda job: note.using(after=job).enqueue("follower"),
+    lambda job: note.using(after=job).enqueue_many([("follower",)]), lambda job: async_to_sync(job.arefresh)(),
+    lambda job: async_to_sync(job.acancel)(), lambda job: async_to_sync(job.asignal)("go"),
+    lambda job: async_to_sync(job.apost)("inbox", 1), lambda job: async_to_sync(note.using(after=job).aenqueue)("follower"),
+    lambda job: async_to_sync(note.using(after=job).aenqueue_many)([("follower",)]),
+]
+with schema_context("bolt"):
+    for block in (nullcontext, transaction.atomic):
+        for call in by_id:
+            for job in (foreign, public):
+                with block(), raises(JobNotFound, "no job|never enqueued"):
+                    call(job)
+    assert app.jobs(limit=2) == app.jobs(search="note") == async_to_sync(app.ajobs)() == [newest, own]
+    assert app.jobs(limit=1, before=newest.id) == app.jobs(limit=1, oldest_first=True) == [own]
+    assert testing.enqueued(app) == [own, newest]
+    assert [each.before is None for each in app.change(Transition.CANCEL, [foreign.id, own.id])] == [True, False]
+    assert newest.explain().ahead is None
+    assert [job["id"] for job in json.loads(rota("jobs", "--json"))["jobs"]] == [newest.id, own.id]
+    assert foreign.id[-6:] not in rota("jobs") and newest.id in rota("jobs", "show", newest.id[-8:])
+    assert "1 job" in rota("jobs", "cancel", "--status=queued", "--dry-run")
+    for command in (["jobs", "cancel", foreign.id], ["jobs", "logs", foreign.id], ["jobs", "show", foreign.id[-8:]]):
+        with raises(CommandError, "no job"):
+            rota(*command)
+    with raises(CommandError, "without tenant_command"):
+        rota("queues", "pause", "default")
+    rota("send", "note", '--kwargs={{"label": "sent"}}'), rota("schedules"), rota("keys"), rota("jobs", "failures")
+    rota("schedules", "add", "note", "daily", "--cron=0 12 * * *", '--kwargs={{"label": "daily"}}')
+    for action in ("show", "pause", "resume", "delete"):
+        rota("schedules", action, "note", "daily")
+    rota("jobs", "delete", "--status=queued", "--yes")
+    with transaction.atomic():
+        assert len(app.change_all(Transition.DELETE, where())) == 1
+assert app.jobs(status="queued") == [public, foreign]
+
+from rota.django import task
+from rota.django.framework import exception
+
+@task
+def greet() -> None: ...
+
+result = greet.enqueue()
+with schema_context("bolt"), raises(exception("TaskResultDoesNotExist"), result.id):
+    greet.get_result(result.id)
+
+follower = for_tenant("acme").using(after=(parent := enqueue_in("bolt"))).enqueue("follower")
+with schema_context("bolt"):
+    parent.cancel()
+    parent.retry(followers=True)
+assert follower.refresh().status == "cancelled"
+""")
+
+
+def test_workers_and_running_jobs_see_what_they_need_in_a_confined_tenant(run: Callable[[str], str]) -> None:
+    run(f"""
+tenants.instrument(confine=True)
+{THREE_JOBS}
+@app.task(name="child", keep_result=True)
+def child() -> str:
+    return connection.schema_name
+
+@app.task(name="parent", keep_result=True)
+async def parent(given: str) -> list[str]:
+    with raises(JobNotFound, "no job"):
+        await app.aget(public.id)
+    job = await (await child.aenqueue()).await_(60)
+    return [given, await job.aresult(), *await current_job().agather("children", child, [()])]
+
+seen = []
+note.on_success(lambda job, result: seen.append(len(app.jobs())))
+
+@note.on_success
+async def count(job, result):
+    seen.append(len(await app.ajobs()))
+
+with schema_context("bolt"):
+    assert len(app.drain()) == 3
+assert sorted(seen) == [1, 1, 1, 1, 3, 3], seen
+
+app.clock = None
+job = parent.using(metadata={{"tenant": "acme"}}).enqueue(child.enqueue().output)
+with schema_context("bolt"), app.beside():
+    with schema_context("public"):
+        assert job.wait(60).result() == ["public", "acme", "acme"]
+""")
+
+
+def test_every_public_method_is_classified_and_those_that_cover_the_store_are_refused(run: Callable[[str], str]) -> None:
+    run(f"""
+tenants.instrument(confine=True)
+{THREE_JOBS}
+confined = '''cancel change change_all delete delete_schedule edit edit_all explain get jobs lasting_keys named pause_schedule
+    release_key resume_schedule retry run_schedule schedules send signal together within'''.split()
+workers = "beside drain lifespan run_one".split()
+without_jobs = '''around batch close declare include migrate now on_enqueue on_failure on_start on_success pending resource
+    schema store_exists task there transaction wrap_jobs'''.split()
+refused = dict.fromkeys(
+    "audit_log check history history_totals limits paused_tasks purge purgeable queues signal_waits stats workers".split(), ()
+)
+refused |= dict.fromkeys("pause pause_task quiet_workers resume resume_task resume_workers stop_workers".split(), ("note",))
+refused |= dict(history_by=("task",), set_limit=("limit", 1))
+known = [*confined, *workers, *without_jobs, *refused]
+methods = {{name for name, _ in inspect.getmembers(Rota, inspect.isfunction) if not name.startswith("_")}}
+assert not (new := methods - {{*known, *("a" + name for name in known)}}), new
+with schema_context("bolt"):
+    for name, args in refused.items():
+        for method in (getattr(app, name), async_to_sync(getattr(app, "a" + name))):
+            with raises(ConfigError, "inside schema_context"):
+                method(*args)
+app.stats()
+
+from httpx import ASGITransport, AsyncClient
+from rota.http import Api, Grant
+
+@async_to_sync
+async def status():
+    transport = ASGITransport(Api(app, authorize=lambda request: Grant("ada")))
+    async with AsyncClient(transport=transport, base_url="http://test") as client:
+        return (await client.get(f"/v1/jobs/{{foreign.id}}")).status_code
+
+with schema_context("bolt"):
+    assert status() == 403
+assert status() == 200
+""")
+
+
+def test_without_confine_keys_are_the_tenants_and_another_tenants_job_warns_once(run: Callable[[str], str]) -> None:
+    run(f"""
+tenants.instrument()
+{THREE_JOBS}
+with schema_context("bolt"):
+    assert [each.id for each in app.edit_all(where(key="k"), priority=1)] == [own.id]
+    assert [job["id"] for job in json.loads(rota("jobs", "--key=k", "--json"))["jobs"]] == [own.id]
+    assert "confine=True" not in log.getvalue()
+    assert app.get(foreign.id) == foreign and len(app.jobs()) == 3 and app.stats()
+    assert testing.assert_enqueued(note.using(key="k")) == own
+    assert async_to_sync(testing.aassert_enqueued)(note.using(sequence="s")) == own
+    assert [each.id for each in app.change_all(Transition.CANCEL, where(key="k"))] == [own.id]
+    rota("jobs", "delete", "--key=k", "--status=cancelled", "--yes")
+assert app.jobs() == [public, foreign]
+assert log.getvalue().count("confine=True") == 1
+""")

@@ -28,6 +28,7 @@ from rota.rules.versions import is_newer
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews, whole_call
+from rota.stores.tenant_view import is_confined
 from rota.tasks.limits.registry import LimitRegistry
 
 _MAX_SCANNED = 1_000
@@ -40,6 +41,7 @@ def explanation(
     store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None, tasks: Mapping[str, TaskTraits] | None = None
 ) -> Explanation:
     """Explain the job's state, using a few reads. `tasks` are the app's, by name."""
+    sees_all = not is_confined(store)
     store = previews(store)
     current = store.vitals().now if now is None else now
     lock = extended(store).sealed()
@@ -50,7 +52,7 @@ def explanation(
         return explain(job, current, seal=lock, task=task, blamed=blamed, call=call, cause=first_cause(store, job))
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)
-    ahead = _position(store, job) if job.state is State.QUEUED else None
+    ahead = _position(store, job) if job.state is State.QUEUED and sees_all else None
     pauses = [] if job.state is State.RUNNING else store.pauses()
     of_task = task_pauses(pauses, current).get(job.task)
     pause = queue_pause(job.queue, pauses, current) or of_task
@@ -59,7 +61,7 @@ def explanation(
     able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, able, current)
     needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
-    load = _occupancy(store, job, able, pauses, current) if needs_slot else None
+    load = _occupancy(store, job, able, pauses, current) if needs_slot and sees_all else None
     wait, items = wait_of(store, job, current), _waiting_items(store, job, current)
     alone = job.state is State.RUNNING and is_alone(store, job)
     return explain(

@@ -30,6 +30,7 @@ from rota.stores.base.admin import Repairable
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews
 from rota.stores.shared import streaks
+from rota.stores.tenant_view import is_confined
 from rota.tasks.declaration.conversion import optional_task_name
 
 log = logging.getLogger("rota")
@@ -205,6 +206,8 @@ def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, onl
 
 def dismiss_pruned(store: Store, transition: Transition, which: Where) -> bool:
     """After a change of all these jobs: if it deleted a task's failures, end its outage. Return whether pruned jobs had one."""
+    if is_confined(store):  # the failures of other tenants remain
+        return False
     with suppress(StoreError):
         return transition is Transition.DELETE and streaks.dismiss_deleted(store, which)
     return False

@@ -14,6 +14,8 @@ from itertools import islice
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal, ParamSpec, Self, TypeVar, Unpack, cast, overload
 
+from msgspec.structs import replace
+
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
@@ -94,6 +96,7 @@ if TYPE_CHECKING:
     from rota.execution import host, inline
     from rota.rules.retry import policies as retry_policies
     from rota.rules.schedules import changes as schedule_changes
+    from rota.stores import tenant_view as tenant_views
     from rota.stores.shared import option_names
     from rota.tasks.declaration import defaults as task_defaults
     from rota.tasks.declaration import stored as declarations
@@ -115,6 +118,7 @@ else:
     retry_policies = LazyModule("rota.rules.retry.policies")
     schedule_changes = LazyModule("rota.rules.schedules.changes")
     wait_limits = LazyModule("rota.admin.health.wait_limits")
+    tenant_views = LazyModule("rota.stores.tenant_view")
     option_names = LazyModule("rota.stores.shared.option_names")
 
 log = logging.getLogger("rota")
@@ -858,8 +862,9 @@ class Rota:
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
         task = optional_task_name(task)
-        key = key and scoped_name(self._client.tenant(), "key", key)
-        rows = admin.jobs.find(self._admin_store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
+        key = self._client.stored_key(key)
+        store = self._callers_store
+        rows = admin.jobs.find(store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
         since = None if failed_since is None else to_timestamp(failed_since, "failed_since")
         until = None if failed_before is None else to_timestamp(failed_before, "failed_before")
         if search is not None or failing or oldest_first or failed_since or failed_before:  # `find` has validated the rest
@@ -874,7 +879,7 @@ class Rota:
                 failed_before=until,
             )
             found = admin.search.all_matches(
-                self._admin_store,
+                store,
                 wanted,
                 before=before,
                 now=self.now(),
@@ -967,34 +972,40 @@ class Rota:
         ...     app.quiet_workers("*", wait=True, timeout="10m")
         []
         """
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     def resume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
         """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
 
     async def aquiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `quiet_workers`."""
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     async def aresume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `resume_workers`."""
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     async def astop_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `stop_workers`."""
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
 
     def explain(self, id: str) -> admin.Explanation:
@@ -1081,7 +1092,7 @@ class Rota:
         wanted = admin.schedules.Selection(task, name, search, after, limit).of_tenant(self._client.tenant())
         if task is not None and name is not None:
             wanted = wanted.stored_as(schedule_names.stored_name(self._client, task, name))
-        return admin.schedules.schedules(self._admin_store, self._schedule_registry, self.now(), wanted, self.tasks)
+        return admin.schedules.schedules(self._whole_store, self._schedule_registry, self.now(), wanted, self.tasks)
 
     aschedules = async_variant(schedules)
 
@@ -1134,7 +1145,7 @@ class Rota:
         `name` may be omitted if the task has one schedule. If another job holds the schedule's unique key, that job is
         returned instead. Raises `ConfigError` unless the schedule is stored or this app declares it.
         """
-        store = None if self.eager else self._admin_store
+        store = None if self.eager else self._whole_store
         task = task_name(task)
         name = name and schedule_names.stored_name(self._client, task, name)
         job = admin.schedules.extra_run(
@@ -1210,9 +1221,9 @@ class Rota:
         A retry goes oldest first if it meets a sequence or a dependency, and logs a warning if it leaves followers cancelled.
         """
         changed = admin.bulk.change_all(
-            self._client.joined_store() or self._admin_store,
+            self._store_for_changes(),
             move,
-            where,
+            self._callers_filter(where),
             self._settings.kept,
             self.now(),
             tell,
@@ -1220,7 +1231,7 @@ class Rota:
             before,
         )
         if move == Transition.RETRY:
-            admin.followers.warn_of_stranded(self._admin_store, changed)
+            admin.followers.warn_of_stranded(self._callers_store, changed)
         return changed
 
     achange_all = async_variant(change_all)
@@ -1239,9 +1250,9 @@ class Rota:
         """Edit every waiting job that matches `where`; see `Job.edit`. Works in batches, like `change_all`."""
         changes = edit_of(queue, priority, delay, run_at)
         return admin.bulk.change_all(
-            self._client.joined_store() or self._admin_store,
+            self._store_for_changes(),
             changes,
-            where,
+            self._callers_filter(where),
             self._settings.kept,
             self.now(),
             tell,
@@ -1250,6 +1261,14 @@ class Rota:
         )
 
     aedit_all = async_variant(edit_all)
+
+    def _store_for_changes(self) -> Store:
+        return tenant_views.tenant_view(self._client.joined_store() or self._whole_store, self._client.reach())
+
+    def _callers_filter(self, where: admin.jobs.Where) -> admin.jobs.Where:
+        if getattr(where, "key", None) is None:  # `change_all` reports a value that is no filter
+            return where
+        return replace(where, key=self._client.stored_key(where.key))
 
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.
@@ -1454,7 +1473,18 @@ class Rota:
 
     @property
     def _admin_store(self) -> Store:
-        """The store for queries and administration. Under `fresh_store`, it sees the jobs of the test's open transaction."""
+        """The store for a call that covers all tenants. Raises `ConfigError` if the caller is confined to one."""
+        self._client.refuse_tenant()
+        return self._whole_store
+
+    @property
+    def _callers_store(self) -> Store:
+        """The store in which to find the jobs that exist for the caller."""
+        return tenant_views.tenant_view(self._whole_store, self._client.reach())
+
+    @property
+    def _whole_store(self) -> Store:
+        """Under `fresh_store`, it sees the jobs of the test's open transaction."""
         if (test := self._client.test_transactions) is not None:
             test.join_only()
         return self.store

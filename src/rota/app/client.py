@@ -7,6 +7,7 @@ import threading
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import cached_property, partial
+from itertools import compress
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
@@ -32,7 +33,7 @@ from rota.model.logs import LogRow
 from rota.rules.options import Options
 from rota.rules.schedules.runs import Timing, timing_of
 from rota.rules.suggestions import did_you_mean
-from rota.rules.tenants import Tenant
+from rota.rules.tenants import Reach, Tenant, scoped_name
 from rota.stores.base import SignalStore, Store, WorkflowStore
 from rota.stores.base.keys import KeyStore
 from rota.stores.base.waiter import Waiter
@@ -64,6 +65,8 @@ if TYPE_CHECKING:
     from rota.app.messages import signals as signal_sender
     from rota.execution.eager import jobs as eager
     from rota.execution.eager import workflows as workflows
+    from rota.rules import dependencies
+    from rota.stores import tenant_view as tenant_views
     from rota.stores.sql import transactional
     from rota.stores.transactions import enqueue as on_connection
     from rota.stores.transactions.uncommitted import Observer
@@ -78,6 +81,8 @@ else:
     step_scopes = LazyModule("rota.app.steps")
     eager = LazyModule("rota.execution.eager.jobs")
     workflows = LazyModule("rota.execution.eager.workflows")
+    dependencies = LazyModule("rota.rules.dependencies")
+    tenant_views = LazyModule("rota.stores.tenant_view")
     transactional = LazyModule("rota.stores.sql.transactional")
     on_connection = LazyModule("rota.stores.transactions.enqueue")
 
@@ -183,12 +188,64 @@ class Client:
             self.packages.load()
         return None if self.hooks.tenant is None else self.hooks.tenant(named)
 
+    def may_have_tenants(self) -> bool:
+        """Like `has_tenants`, but imports nothing, and so may be true for an app without them."""
+        return self.hooks.tenant is not None
+
+    def stored_key(self, key: str | None) -> str | None:
+        """Return the name under which the caller's unique key is stored."""
+        return key and scoped_name(self.tenant(), "key", key)
+
+    def reach(self) -> Reach | None:
+        """Return which jobs the caller can read and change, or `None` for all. A coroutine needs `in_thread`."""
+        if self.may_have_tenants() and self.has_tenants() and self.hooks.reach is not None:
+            return self.hooks.reach()
+        return None
+
+    def refuse_tenant(self) -> None:
+        """Raise if the caller is confined to a tenant. Whatever covers the whole store calls this first."""
+        if (reach := self.reach()) is not None and reach.is_confined:
+            raise ConfigError(
+                f"this covers all tenants, so tenants.instrument(confine=True) refuses it in the tenant {reach.tenant.name!r}: "
+                'make the call inside schema_context("public"), or run the command without tenant_command'
+            )
+
+    def visible(self, rows: list[JobRow]) -> list[JobRow]:
+        """Return those of these jobs that exist for the caller."""
+        return rows if not rows or (reach := self.reach()) is None else reach.visible(rows)
+
+    def check_visible(self, id: str) -> None:
+        """Raise `JobNotFound` if the job is stored, but does not exist for the caller."""
+        if self._hidden([id], self.reach()):
+            raise not_found(id)
+
+    def _hidden(self, ids: Iterable[str], reach: Reach | None) -> set[str]:
+        """Return the ids of the stored jobs beyond `reach`. A job never changes its tenant, so no lock is needed."""
+        if reach is None or self.app.eager:
+            return set()
+        together = Together.of(self)
+        rows = self.stored_rows([id for id in ids if is_id(id) and not (together is not None and together.collected(id))])
+        return {row.id for row in rows} - {row.id for row in reach.visible(rows)}
+
+    def _with_visible_parents(self, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
+        """Return the jobs, or raise `JobNotFound` for a parent that does not exist for the caller.
+
+        A confined caller's iterator is read now, because the store cannot be read during the insert.
+        """
+        if (reach := self.reach()) is None or not (reach.is_confined or isinstance(jobs, list)):
+            return jobs
+        jobs = list(jobs)
+        followers = {each.parent: job.id for job in jobs for each in job.after}
+        for parent in self._hidden(followers, reach):
+            raise dependencies.unknown_parent(followers[parent], parent)
+        return jobs
+
     async def acaller(self, job: NewJob | None = None) -> Caller:
         """Return a context in which synchronous code, on any thread, has the tenant of this coroutine and of `job`."""
         await self._aload_packages()
         return await self.hooks.surroundings.acaller(job)
 
-    async def as_caller(self, call: Callable[[], T], job: NewJob | None = None) -> T:
+    async def as_caller(self, call: Callable[[], T], job: NewJob | None = None, *, may_wait: bool = False) -> T:
         """Make a blocking call in a thread, with the tenant of this coroutine."""
         caller = await self.acaller(job)
 
@@ -196,10 +253,12 @@ class Client:
             with caller():
                 return call()
 
-        return await self.in_thread(with_caller)
+        return await self.batcher.run(with_caller, may_wait=may_wait)
 
     def _collect_or_insert(self, jobs: Iterable[NewJob], connection: object) -> list[Job[Any]]:
         """Add the jobs to the caller's open `together` block, or insert the jobs now if there is no such block."""
+        if self.hooks.reach is not None:
+            jobs = self._with_visible_parents(jobs)
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add(jobs, connection)
@@ -231,6 +290,8 @@ class Client:
         raise error  # outside the `except` block, so that `_IteratorError` is not chained
 
     async def _acollect_or_insert(self, job: NewJob, connection: object) -> Job[Any]:
+        if job.after and self.hooks.reach is not None:
+            await self.in_thread(partial(self._with_visible_parents, [job]))
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add([job], connection)[0]
@@ -245,6 +306,8 @@ class Client:
         return Job(self, inserted.id, None, inserted.existed)
 
     async def _acollect_or_insert_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
+        if self.hooks.reach is not None:
+            jobs = await self.in_thread(partial(self._with_visible_parents, jobs))
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return await self.in_thread(lambda: together.add(jobs, connection))
@@ -404,7 +467,11 @@ class Client:
         return None if (scope := ConnectionScope.of(self)) is None else scope.connection
 
     def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
-        """Read jobs. Unless `committed` is set, a subclass may include those of the caller's open transaction."""
+        """Like `stored_rows`, for the jobs that exist for the caller."""
+        return self.visible(self.stored_rows(ids, committed=committed))
+
+    def stored_rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
+        """Read jobs of any tenant. Unless `committed` is set, a subclass may include those of the caller's transaction."""
         known = [id for id in ids if is_id(id)]
         if (together := Together.of(self)) is not None:
             for id in known:
@@ -438,7 +505,7 @@ class Client:
         return admin.batches.job_logs(self.app.store, id)
 
     def attempts_of(self, id: str) -> list[AttemptRow]:
-        return self.app.store.attempts(id) if is_id(id) else []
+        return self.app.store.attempts(id) if is_id(id) and not self._hidden([id], self.reach()) else []
 
     def change(
         self,
@@ -488,6 +555,20 @@ class Client:
     def _change(self, move: Transition, ids: Sequence[str], change: changes.Change) -> list[Changed]:
         self._check_can_change()
         self._join_test(ids)
+        if (reach := self.reach()) is None:
+            return self._apply_change(move, ids, change)
+        ids = admin.jobs.check_ids(ids)
+        hidden = self._hidden(ids, reach)
+        is_own = [not (is_id(id) and id in hidden) for id in ids]
+        own = list(compress(ids, is_own))
+
+        def change_in_view(store: Store, ids: Sequence[str]) -> list[Changed]:
+            return change(tenant_views.tenant_view(store, reach), ids)
+
+        results = iter(self._apply_change(move, own, change_in_view) if own else ())
+        return [next(results) if each else Changed(id, None, None) for id, each in zip(ids, is_own, strict=True)]
+
+    def _apply_change(self, move: Transition, ids: Sequence[str], change: changes.Change) -> list[Changed]:
         if (connection := self.joined_connection(None)) is None:
             return change(self.app.store, ids)
         return changes.apply(self, connection, move, ids, change)
@@ -544,11 +625,14 @@ class Client:
         check_may_write("sends a signal")
         self._check_not_inserting()
         self._join_test([id])
+        self.check_visible(id)
         return signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).send()
 
     async def asignal(self, id: str, name: str, value: object, connection: object, keep: bool = False) -> bool:
         check_may_write("sends a signal")
         self._join_test([id])
+        if self.may_have_tenants():
+            await self.in_thread(partial(self.check_visible, id))
         return await signal_sender.Signal(self, id, name, value, self.joined_connection(connection), keep).asend()
 
     def post(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
@@ -557,11 +641,14 @@ class Client:
         check_may_write("posts a message")
         self._check_not_inserting()
         self._join_test([job])
+        self.check_visible(job)
         return messages.Post(self, job, name, value, id, self.joined_connection(connection)).send()
 
     async def apost(self, job: str, name: str, value: object, id: str | None, connection: object) -> bool:
         check_may_write("posts a message")
         self._join_test([job])
+        if self.may_have_tenants():
+            await self.in_thread(partial(self.check_visible, job))
         return await messages.Post(self, job, name, value, id, self.joined_connection(connection)).asend()
 
     def post_to_key(
@@ -635,7 +722,7 @@ class Client:
         return next(iter(self._run_after_commit(self.joined_connection(connection), [envelope.job], run_once)), None)
 
     def waiting(self, id: str) -> Waiting | None:
-        if not is_id(id):
+        if not is_id(id) or self._hidden([id], self.reach()):
             return None
         return self.link_store().waiting([id]).get(id)
 
@@ -656,7 +743,7 @@ class Client:
     def _parent_result(self, link: Link) -> Any:
         """Return a parent's result from the link's copy, from the job, or from what was kept when it was pruned or retried."""
         id = link.parent or ""
-        rows = self.eager_workflows.rows(id) if self.app.eager else self.rows([id])
+        rows = self.eager_workflows.rows(id) if self.app.eager else self.stored_rows([id])
         kept = None
         if not (self.app.eager or (rows and rows[0].state is State.SUCCEEDED)):
             kept = extended(self.app.store).kept_outcome(id)
@@ -671,13 +758,17 @@ class Client:
         return Job(self, id, rows[0]).result()
 
     def stack(self, id: str, timeout: float) -> str:
+        self.check_visible(id)
         return admin.stacks.fetch_stack(self.app.store, id, timeout, self.app.now).text
 
     def explain(self, id: str) -> admin.Explanation:
         rows = self.rows([id])
         if not rows:
             raise not_found(id)
-        return admin.explain.explanation(self.app.store, self.app._limit_registry, rows[0], self.app.now(), self.app.tasks)
+        store = self.app.store
+        if (reach := self.reach()) is not None and reach.is_confined:
+            store = tenant_views.tenant_view(store, reach)
+        return admin.explain.explanation(store, self.app._limit_registry, rows[0], self.app.now(), self.app.tasks)
 
     def _handles(self, inserted: list[Inserted], connection: object) -> list[Job[Any]]:
         if running_job() is not None:

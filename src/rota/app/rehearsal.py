@@ -55,7 +55,7 @@ def rehearse(app: Rota, tasks: Sequence[str], report: Callable[[RehearsedJob], o
         rehearsal = _Rehearsal(app, stack)
         for task in dict.fromkeys(tasks) or (None,):
             before = None
-            while rows := app.store.find(Filter(UNFINISHED, task=task), _PAGE, before):
+            while rows := app._callers_store.find(Filter(UNFINISHED, task=task), _PAGE, before):
                 before = rows[-1].id
                 for job in filter(None, map(rehearsal.job, rows)):
                     report(job)
@@ -90,7 +90,7 @@ class _Rehearsal:
         return RehearsedJob(row.id, row.task, version, *finding)
 
     def _unfinished(self, id: str) -> JobRow | None:
-        return next((row for row in self._app.store.get([id]) if not row.state.final), None)
+        return next((row for row in self._app._callers_store.get([id]) if not row.state.final), None)
 
     def _judge(self, row: JobRow, version: int | None, saved: dict[str, str]) -> Finding:
         if (task := self._tasks.get(row.task)) is None:

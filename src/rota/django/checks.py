@@ -176,7 +176,8 @@ def _check_tenants(config: Config) -> Iterator[Any]:
             yield checks.Warning(
                 "The tenants of django-tenants share Rota's keys, sequences and schedule names, so one tenant's job can drop "
                 "or replace another's. Jobs can run in the public schema, and the dashboard shows a tenant the jobs of all.",
-                hint="Call rota.django.tenants.instrument() in a tasks module, in place of hooks that pass the tenant.",
+                hint="Call rota.django.tenants.instrument(confine=True) in a tasks module, in place of hooks that pass "
+                "the tenant.",
                 id="rota.W005",
             )
 

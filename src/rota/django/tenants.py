@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from functools import partial
 from typing import Any
 from weakref import WeakKeyDictionary
@@ -18,31 +19,43 @@ from rota.django.job_state import active_tenants, caller_is_known, has_tenants, 
 from rota.django.surroundings import surroundings_of
 from rota.django.tenant_identity import Identities, Replaced, load_tenant, tenant_connection, tenant_utils
 from rota.errors import ConfigError, StoreError
+from rota.model import JobRow
 from rota.model.control import Abandon
-from rota.rules.tenants import TENANT, Tenant, tenant_in
+from rota.rules.options import check_flag
+from rota.rules.tenants import TENANT, Reach, Tenant, tenant_in
 from rota.tasks.current_job import CurrentJob, running_job
 
 __all__ = ["instrument"]
+
+log = logging.getLogger("rota")
 
 _NO_SCHEMA = "rota_deleted_tenant"
 _job_connections: WeakKeyDictionary[Any, str | None] = WeakKeyDictionary()
 """The connections that were set up for a running job or hook, each with the job's schema if that tenant is gone."""
 
 
-def instrument() -> None:
+def instrument(*, confine: bool = False) -> None:
     """Run each job in the tenant that enqueued it, on every alias. Call it at the top level of a `tasks` module.
 
     Each tenant gets its own keys, sequences and schedule names. The dashboard is refused outside the public schema.
+
+    With `confine`, code in a tenant can read and change only that tenant's jobs, and calls that cover the whole store raise
+    `ConfigError`. Without it, they reach all jobs, and log one warning. A later call without `confine` does not undo it.
+
     Raises `ConfigError` if django-tenants is not an installed app.
     """
     if not apps.is_installed("django_tenants"):
         raise ConfigError("rota.django.tenants.instrument needs django-tenants: add django_tenants to INSTALLED_APPS")
+    check_flag("confine", confine)
     for app in map(get_app, {"default", *rota_aliases()}):
         if app._hooks.tenant is None:
             identities = Identities(app)
             app._hooks.scope_to(partial(_resolve, identities))
             surroundings_of(app).identify = identities.identify
             surroundings_of(app).add(partial(_in_tenant, identities))
+            app._hooks.reach = _Unconfined().reach
+        if confine:
+            app._hooks.reach = partial(_confined, app._client.tenant)
 
 
 def is_instrumented(alias: str) -> bool:
@@ -93,6 +106,34 @@ def _resolve(identities: Identities, named: str | None) -> Tenant | None:
     if job is not None and _schema() is None:  # this thread or event loop has no connection of the job
         return tenant_in(job.metadata)
     return identities.identify(callers, tenant_connection().tenant)
+
+
+def _confined(callers_tenant: Callable[[], Tenant | None]) -> Reach | None:
+    tenant = callers_tenant()
+    return None if tenant is None else Reach(tenant)
+
+
+class _Unconfined:
+    """Lets a tenant reach all jobs, and warns of the first that is not its own. It adds no query and no error to a call."""
+
+    def __init__(self) -> None:
+        self._has_warned = False
+
+    def reach(self) -> Reach | None:
+        with suppress(ConfigError, SynchronousOnlyOperation):
+            if not self._has_warned and (schema := _callers_schema()) is not None:
+                return Reach(Tenant(schema), partial(self._warn, schema))
+        return None
+
+    def _warn(self, schema: str, job: JobRow) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            log.warning(
+                "a call in the tenant %r reached job %s, which is not that tenant's: call tenants.instrument(confine=True), "
+                'and make the calls that must span tenants inside schema_context("public")',
+                schema,
+                job.id,
+            )
 
 
 def _check_same(callers: str | None, named: str | None) -> None:

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import Any
+from typing import Any, TypeVar
 
 from django.db import connections
 
@@ -16,6 +16,7 @@ from rota.app.app import new_task
 from rota.app.client import Client
 from rota.app.together import Together
 from rota.django.config import Config
+from rota.django.job_state import has_tenants
 from rota.django.pending_keys import pending_duplicates
 from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
@@ -36,6 +37,7 @@ from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
 
+T = TypeVar("T")
 StoredJob = tuple[JobRow, list[AttemptRow]]
 
 
@@ -104,21 +106,30 @@ class _ProjectClient(Client):
         """Return whether, outside tests, the store is in this connection's database."""
         return self._store.is_derived and getattr(connection, "alias", None) == self._store.config.database
 
+    def may_have_tenants(self) -> bool:
+        return has_tenants()
+
+    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        """Django keeps the tenant on a thread's connection, so the call must take it along."""
+        if has_tenants():
+            return await self.as_caller(call, may_wait=may_wait)
+        return await super().in_thread(call, may_wait=may_wait)
+
     def joined_connection(self, connection: object) -> object:
         return super().joined_connection(connection) or open_transaction(self._store.config)
 
     def defaults(self, name: str, connection: object = None) -> Options:
         return super().defaults(name, self._connection_or_scope(connection) or _joinable(self._store.config))
 
-    def rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
+    def stored_rows(self, ids: Sequence[str], *, committed: bool = False) -> list[JobRow]:
         config = self._store.config
         if Together.of(self) is not None or open_transaction(config) is None:
-            return super().rows(ids, committed=committed)
+            return super().stored_rows(ids, committed=committed)
         # In this order, a job that only the transaction finds is its own, unless it was just deleted.
         found = [job[0] for id in ids if is_id(id) and (job := find_job(self._app, config, id)) is not None]
         if not committed:
             return found
-        stored = {row.id: row for row in super().rows(ids, committed=True)}
+        stored = {row.id: row for row in super().stored_rows(ids, committed=True)}
         for row in found:
             if in_test_case() and not row.state.final:
                 raise JobNotFound(
@@ -136,7 +147,7 @@ class _ProjectClient(Client):
         if not is_id(id) or _joinable(self._store.config) is None:
             return super().attempts_of(id)
         found = find_job(self._app, self._store.config, id, all_attempts=True)
-        return [] if found is None else found[1]
+        return found[1] if found is not None and self.visible([found[0]]) else []
 
     def _step_connection(self) -> object:
         if (scoped := super()._step_connection()) is not None:

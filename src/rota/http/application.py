@@ -134,6 +134,12 @@ class Api:
             return self._match({**scope, "path": scope["path"].rstrip("/")})
         raise HttpError(404, "there is no such route: openapi.json lists them")
 
+    async def _refuse_tenant(self) -> None:
+        """Requests share threads, reads and commits, so the API cannot keep a request in its tenant."""
+        client = self._app._client
+        if client.may_have_tenants() and (reach := await client.in_thread(client.reach)) is not None and reach.is_confined:
+            raise HttpError(403, "the API covers all tenants: call it in the public schema")
+
     async def _respond(self, view: View, request: Request) -> Response:
         if signed.SIGNATURE in request.scope:  # a browser adds no signature by itself, so the origin does not matter
             view, grant, link = signed.admit(self._links, request.scope, view)
@@ -143,6 +149,7 @@ class Api:
             if is_stripped := is_change and "cookie" in request.headers:
                 request = browsers.without_cookies(request)
             grant, link = await self._grant(request, is_stripped=is_stripped), None
+        await self._refuse_tenant()
         try:
             return await view(Context(self._app, self._redactor, request, grant, self._poller, link))
         except ConfigError:

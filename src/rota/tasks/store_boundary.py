@@ -37,7 +37,12 @@ def check_parents(client: Enqueuer, task: str, parents: Iterable[tuple[str, Any]
     """Raise `ConfigError` if a parent, given by its id and the client that it came from, is in another store."""
     for owner, id in {owner: id for id, owner in parents if owner is not client}.items():
         other = getattr(owner, "app", None)  # the job of an eager run has no store
-        if other and _may_differ(client.app, other) and not client.rows([id]) and (names := two_stores(client.app, other)):
+        if (
+            other
+            and _may_differ(client.app, other)
+            and not client.stored_rows([id])
+            and (names := two_stores(client.app, other))
+        ):
             raise ConfigError(
                 f"{task} is enqueued in the store {names[0]}, so it cannot wait for job {id} in the store {names[1]}: "
                 "enqueue both in one store, or let that job enqueue this one"

@@ -40,8 +40,8 @@ def inverse_of(app):
 @pytest.mark.all_stores
 @pytest.mark.slow
 def test_results_keep_their_order_across_windows_and_are_read_in_bulk(app, monkeypatch):
-    inverse, reads, rows = inverse_of(app), [], app._client.rows
-    monkeypatch.setattr(app._client, "rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
+    inverse, reads, rows = inverse_of(app), [], app._client.stored_rows
+    monkeypatch.setattr(app._client, "stored_rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
     with working(app):
         assert list(inverse.map(range(1, 251), buffersize=100)) == [1 / number for number in range(1, 251)]
     assert max(reads) == 100

@@ -80,7 +80,7 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     released = app.release_key(task, key)
     if released is not None:
         audit(app, "release", f"released the key {key!r} of task {task!r}", ids=[released.job], jobs=0)
-    row = holder_of(previews(app.store), task, key)
+    row = holder_of(previews(app.store), task, app._client.stored_key(key) or key)
     holder = None if row is None else row.id
     if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
         write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})

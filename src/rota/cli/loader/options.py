@@ -27,6 +27,8 @@ from rota.stores.shared.url import normalize_url
 
 F = TypeVar("F", bound=Callable[..., Any])
 
+_TENANT_COMMANDS = frozenset({"jobs", "keys", "schedules", "send", "worker"})
+"""The commands that a confined tenant may run. The others cover the whole store."""
 _WITHOUT_TABLES = ("redis", "rediss", "valkey", "valkeys", "unix")
 """URL schemes, without any `+` suffix, of stores that use keys instead of tables."""
 
@@ -70,6 +72,8 @@ def load_app(ctx: click.Context) -> Rota:
     loader = host_loader(ctx) or partial(find_app, *app_spec(ctx))
     app = loader()
     app._lazy_store.loader = loader
+    if ctx.find_root().invoked_subcommand not in _TENANT_COMMANDS:
+        app._client.refuse_tenant()
     return _close_on_exit(ctx, app)
 
 

@@ -131,7 +131,7 @@ class Gathers:
         links = partial(self._run.reader().links, self._run.job.id, 1)
         if not is_missing(failed) and links(name + AT_MOST_ONCE):
             return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
-        if is_missing(failed) or (links(name + LEADS_TO_ONCE) and not self._run.client.rows([failed.parent or ""])):
+        if is_missing(failed) or (links(name + LEADS_TO_ONCE) and not self._run.client.stored_rows([failed.parent or ""])):
             return f" (check what it did, and {retry_from(name)})"
         return ""
 

@@ -15,6 +15,7 @@ from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Failure, Inserted
+from rota.rules.tenants import Reach
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.declaration.origin import Origin, current_origin
 from rota.tasks.hooks.surroundings import ResolveTenant, Surroundings
@@ -145,6 +146,8 @@ class Hooks:
         """Whether there is an `on_enqueue` hook, or `tenant`."""
         self.tenant: ResolveTenant | None = None
         """An integration's function that returns the tenant of a call, if it has one."""
+        self.reach: Callable[[], Reach | None] | None = None
+        """An integration's function that returns which jobs the caller can reach, or `None` for all."""
         self.has_before = False
         """Whether there is an `around` or `on_start` hook. An attribute, because it is read for every job."""
         self.has_after = False

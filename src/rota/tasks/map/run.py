@@ -283,7 +283,7 @@ class Map:
         if client.app.eager:
             rows = {job.id: job.row for job in jobs.values()}
         else:
-            rows = {row.id: row for row in client.rows([job.id for job in jobs.values()], committed=True)}
+            rows = {row.id: row for row in client.stored_rows([job.id for job in jobs.values()], committed=True)}
         for position, job in list(jobs.items()):
             if (row := rows.get(job.id)) is None or row.state.final:
                 del jobs[position]

@@ -82,7 +82,7 @@ class Children:
             return None
         decode, stored = (
             self.signature.by_name,
-            {row.id: row.args for row in self.client.rows([each.parent or "" for each in links])},
+            {row.id: row.args for row in self.client.stored_rows([each.parent or "" for each in links])},
         )
         with suppress(Exception):  # a job was pruned, a call has none, or a value's own code raised
             left = {at: decode(stored[link.parent or ""]) for at, link in enumerate(links)}

@@ -55,6 +55,7 @@ def enqueued(
     >>> app.close()
     """
     expected, states = _parse_filter(app, task, status)
+    expected = expected and expected.of_caller()
     parents = has_outputs(args) or (expected is not None and expected.needs_parents)
     found = rows_of(app, connection_of(app, expected), None if expected is None else expected.task, states, parents=parents)
     return _filter_jobs(app, found, expected, args, queue)
@@ -70,6 +71,7 @@ async def aenqueued(
 ) -> list[Job[Any]]:
     """Async variant of `enqueued`. Required for async connections."""
     expected, states = _parse_filter(app, task, status)
+    expected = expected and await expected.aof_caller()
     parents = has_outputs(args) or (expected is not None and expected.needs_parents)
     found = await arows_of(
         app, connection_of(app, expected), None if expected is None else expected.task, states, parents=parents
@@ -86,7 +88,7 @@ def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     not accept these arguments.
     """
     __tracebackhide__ = True
-    expected = Expected.of(task, args, kwargs)
+    expected = Expected.of(task, args, kwargs).of_caller()
     app, connection = expected.app, connection_of(expected.app, expected)
     found = rows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else rows_of(app, connection), pending_jobs(app, connection))
@@ -95,7 +97,7 @@ def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
 async def aassert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     """Async variant of `assert_enqueued`. Required for async connections."""
     __tracebackhide__ = True
-    expected = Expected.of(task, args, kwargs)
+    expected = await Expected.of(task, args, kwargs).aof_caller()
     app, connection = expected.app, connection_of(expected.app, expected)
     found = await arows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else await arows_of(app, connection), pending_jobs(app, connection))
@@ -109,7 +111,7 @@ def assert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
     app deletes jobs as they finish.
     """
     __tracebackhide__ = True
-    expected = Expected.of(task, args, kwargs)
+    expected = Expected.of(task, args, kwargs).of_caller()
     app, connection = expected.app, connection_of(expected.app, expected)
     expect_none(
         expected, rows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)
@@ -119,7 +121,7 @@ def assert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
 async def aassert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
     """Async variant of `assert_not_enqueued`. Required for async connections."""
     __tracebackhide__ = True
-    expected = Expected.of(task, args, kwargs)
+    expected = await Expected.of(task, args, kwargs).aof_caller()
     app, connection = expected.app, connection_of(expected.app, expected)
     expect_none(
         expected, await arows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)

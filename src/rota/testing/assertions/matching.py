@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from inspect import Parameter
 from typing import Any
 
 import msgspec
+from msgspec import structs
 
 from rota._utils.clock import SECOND, to_datetime
 from rota.app import Rota
@@ -22,6 +24,7 @@ from rota.model import NEVER, Dependency, JobRow, State
 from rota.model.batches import group_in
 from rota.model.context_facts import METADATA
 from rota.rules.options import Options, apply, explicit_options, timeout_in
+from rota.rules.tenants import named_tenant, scoped_name
 from rota.tasks.declaration.conversion import ForeignTask, as_task
 from rota.tasks.dependencies.calls import job_with_outputs
 from rota.tasks.dependencies.outputs import Output
@@ -106,6 +109,19 @@ class Expected:
         payload, parents = _payload(app, name, args, kwargs or {}) if args or kwargs else (None, ())
         arguments = {} if payload is None else _given_arguments(app, name, payload, parents)
         return cls(app, name, payload, arguments, options, given, target._connection, encode_arguments(arguments))
+
+    def of_caller(self) -> Expected:
+        """Return the expectation with its key and sequence as they are stored for the caller's tenant."""
+        options = self.options
+        if self.given.isdisjoint(("key", "sequence")) or (tenant := self.app._client.tenant(named_tenant(options))) is None:
+            return self
+        key = options.key and scoped_name(tenant, "key", options.key)
+        sequence = options.sequence and scoped_name(tenant, "sequence", options.sequence)
+        return dataclasses.replace(self, options=structs.replace(options, key=key, sequence=sequence))
+
+    async def aof_caller(self) -> Expected:
+        client = self.app._client
+        return await client.in_thread(self.of_caller) if client.may_have_tenants() else self
 
     @property
     def has_outputs(self) -> bool:

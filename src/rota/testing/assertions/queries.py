@@ -65,6 +65,10 @@ def rows_of(
     app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
 ) -> list[JobRow]:
     """Return all jobs, or those of one task, oldest first, as the connection sees them. `parents` reads `LinkedRow`s."""
+    return app._client.visible(_all_rows(app, connection, task, states, parents))
+
+
+def _all_rows(app: Rota, connection: object, task: str | None, states: tuple[State, ...], parents: bool) -> list[JobRow]:
     if connection is None:
         return _stored_jobs(app, task, states, parents)
     adapter = sync_adapter(connection, "assert_enqueued")
@@ -83,11 +87,12 @@ async def arows_of(
     app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
 ) -> list[JobRow]:
     if connection is None:
-        return await app._client.in_thread(lambda: _stored_jobs(app, task, states, parents))
+        return await app._client.in_thread(lambda: rows_of(app, None, task, states, parents=parents))
     adapter = async_adapter(connection, "assert_enqueued")
-    return await arun_steps(
+    found = await arun_steps(
         await app._client.in_thread(app._lazy_store.open_for_transaction), adapter, _find_steps(task, states, parents)
     )
+    return await app._client.in_thread(lambda: app._client.visible(found))
 
 
 def pending_jobs(app: Rota, connection: object) -> list[JobRow]:
@@ -99,7 +104,7 @@ def pending_jobs(app: Rota, connection: object) -> list[JobRow]:
         return []
     from rota.stores.transactions.django import pending_callbacks
 
-    return _deferred_jobs(app, pending_callbacks())
+    return app._client.visible(_deferred_jobs(app, pending_callbacks()))
 
 
 def _deferred_jobs(app: Rota, callbacks: Iterable[object]) -> list[JobRow]:

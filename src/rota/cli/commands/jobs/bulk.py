@@ -34,6 +34,7 @@ from rota.codec.text import one_line, visible
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
+from rota.stores.tenant_view import is_confined
 from rota.tasks.redaction.values import Redactor
 
 _REPORT_EVERY = 10 * BATCH_SIZE
@@ -58,7 +59,9 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     began, where, before = current_time(app), search.filter, options.before
     if not options.searching:  # raises for an unknown queue
         app.jobs(status=where.states, queue=where.queue, task=where.task, key=where.key, limit=1)
-    matches = partial(all_matches, previews(app.store), search, before=before, now=app.now(), redactor=Redactor(app.tasks))
+    matches = partial(
+        all_matches, previews(app._callers_store), search, before=before, now=app.now(), redactor=Redactor(app.tasks)
+    )
     counted = not (options.searching or change.followers)
     rows, total = matches(), 0
     if not options.as_json if options.dry_run else not options.yes:
@@ -73,9 +76,9 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     if counted:
         counts = _count(app, where, before)
         if (total := sum(counts.values())) and not options.yes:
-            oldest = oldest_enqueued(previews(app.store), search)
+            oldest = oldest_enqueued(previews(app._callers_store), search)
             _confirm_change(app, change, f"{plural(total)} ({format_state_counts(counts)})", oldest)
-        rows = enqueued_by(began, find_all(app.store, where, before, [where.queue or ""]) if total else ())
+        rows = enqueued_by(began, find_all(app._callers_store, where, before, [where.queue or ""]) if total else ())
     elif not options.yes:
         confirmed = _confirm_found(app, change, rows, options.searching)
         rows, total = (row for row in (matches() if confirmed else ()) if row.id in confirmed), len(confirmed)
@@ -88,7 +91,7 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
             print_json([*bulk.done, *bulk.revived])
         else:
             _report(bulk, total, counted)
-        if counted and before is None and dismiss_pruned(app.store, change.transition, where):
+        if counted and before is None and dismiss_pruned(app._callers_store, change.transition, where):
             echo(f"rota check no longer counts the pruned jobs of {one_line(where.task or '')}", err=options.as_json)
         report_stranded(bulk, options.as_json)
 
@@ -98,7 +101,7 @@ def running(
     app: Rota, change: Change, total: int, *, keep: bool = True, matching: str = "", action: str = ""
 ) -> Iterator[BulkChange]:
     """Yield the engine. If anything stops the block, print how many jobs were changed and how to go on."""
-    bulk = BulkChange(app.store, change, app._settings.kept, app.now, keep=keep, matching=matching)
+    bulk = BulkChange(app._callers_store, change, app._settings.kept, app.now, keep=keep, matching=matching)
 
     def summary() -> str:
         resume = f"; resume with --before {bulk.resume}" if bulk.resume else ""
@@ -132,7 +135,7 @@ def report_stranded(bulk: BulkChange, as_json: bool) -> None:
 
 def preview_followers(app: Rota, jobs: Mapping[str, State], as_json: bool) -> None:
     allowed = [id for id, state in jobs.items() if state in TRANSITIONS[Transition.RETRY]]
-    followers = len(cancelled_followers(app.store, allowed)[1])
+    followers = len(cancelled_followers(app._callers_store, allowed)[1])
     if as_json:
         counts = Counter(jobs[id] for id in allowed) + Counter({State.CANCELLED: followers})
         print_counts(Transition.RETRY, dict.fromkeys(State, 0) | counts, as_json)
@@ -157,7 +160,7 @@ def confirm(question: str) -> None:
 def _show_errors(app: Rota, search: Search, before: str | None) -> None:
     if states := [state for state in search.filter.states if state in (*WAITING, State.FAILED)]:
         failing = replace(search, states=states, failing=True)
-        rows = all_matches(previews(app.store), failing, before=before, now=app.now(), redactor=Redactor(app.tasks))
+        rows = all_matches(previews(app._callers_store), failing, before=before, now=app.now(), redactor=Redactor(app.tasks))
         print_errors(groups_among(app.store, rows))
 
 
@@ -176,7 +179,9 @@ def _confirm_found(app: Rota, change: Change, rows: Iterator[JobRow], show: bool
         ids.add(job.id)
         oldest = job.created_at if oldest is None else min(oldest, job.created_at)
     if ids:
-        also = f" and {plural(len(cancelled_followers(app.store, list(ids))[1]), 'follower')}" if change.followers else ""
+        also = (
+            f" and {plural(len(cancelled_followers(app._callers_store, list(ids))[1]), 'follower')}" if change.followers else ""
+        )
         _confirm_change(app, change, plural(len(ids)) + also, oldest)
     return ids
 
@@ -192,8 +197,9 @@ def _described(search: Search) -> str:
 def _count(app: Rota, where: Where, before: str | None) -> dict[State, int]:
     """Count the matching jobs by state. With `before`, count only jobs with an earlier id."""
     counts = dict.fromkeys(State, 0)
-    if where.key is not None or before is not None:  # the store's counts cannot be filtered by key or id
-        for job in find_all(app.store, where, before, [where.queue or ""]):
+    # The store's counts cannot be filtered by key, id or tenant.
+    if where.key is not None or before is not None or is_confined(app._callers_store):
+        for job in find_all(app._callers_store, where, before, [where.queue or ""]):
             counts[job.state] += 1
         return counts
     if where.task is None and not any(state.final for state in where.states):

@@ -298,7 +298,7 @@ def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
         return
     page = parent.params
     before = page["before"] and resolve_id(app, page["before"])
-    matches = partial(all_matches, previews(app.store), search, now=app.now(), redactor=Redactor(app.tasks))
+    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=Redactor(app.tasks))
     listed = len(list(islice(matches(before=before, oldest_first=page["oldest_first"]), page["limit"])))
     if len(list(islice(matches(), listed + 1))) > listed:
         raise click.UsageError(
@@ -325,14 +325,14 @@ def _report(app: Rota, bulk: BulkChange, results: list[Changed], as_json: bool) 
     if as_json:
         print_json(results)
     else:
-        causes = cancelled_again(app.store, results)
+        causes = cancelled_again(app._callers_store, results)
         for each in results:
             echo(f"{each.id}  {_describe_result(transition, each, causes.get(each.id))}", err=_refused(transition, each))
     report_stranded(bulk, as_json)
 
 
 def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool) -> None:
-    states = {row.id: row.state for row in previews(app.store).get([id for id in ids if is_id(id)])}
+    states = {row.id: row.state for row in previews(app._callers_store).get([id for id in ids if is_id(id)])}
     if change.followers:
         preview_followers(app, states, as_json)
         return

@@ -20,6 +20,7 @@ from rota.model import Filter, State
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
+from rota.stores.tenant_view import is_confined
 
 F = TypeVar("F", bound=Callable[..., Any])
 _SUFFIX_SEARCH_LIMIT = 2_000
@@ -132,6 +133,7 @@ def needs_search(filters: Mapping[str, Any]) -> bool:
 
 def search_of(app: Rota, filters: Mapping[str, Any], *, stranded: bool = False) -> Search:
     alike = {name: filters[name] for name in _NO_FILTERS if name not in ("status", "search")}
+    alike["key"] = app._client.stored_key(alike["key"])
     for name in _FAILURE_TIMES:
         if isinstance(time := filters[name], _Ago):
             alike[name] = current_time(app) - time.length
@@ -144,10 +146,11 @@ def resolve_id(app: Rota, id: str) -> str:
     """Return a full job id. A suffix, as shown in log lines, is looked up among the most recent jobs first."""
     suffix = id.strip().strip("[],").lower()
     if len(suffix) >= _ID_LENGTH:
+        app._client.check_visible(suffix)
         return suffix
     if len(suffix) < 4:
         raise ConfigError(f"{id!r} is too short to identify a job: give at least the last four characters of its id")
-    newest = previews(app.store).find(Filter(), _SUFFIX_SEARCH_LIMIT)
+    newest = previews(app._callers_store).find(Filter(), _SUFFIX_SEARCH_LIMIT)
     found = [job.id for job in newest if job.id.endswith(suffix)]
     if not found and len(newest) == _SUFFIX_SEARCH_LIMIT:
         found = [each for each in _older_ids(app, newest[-1].id) if each.endswith(suffix)]
@@ -159,9 +162,9 @@ def resolve_id(app: Rota, id: str) -> str:
 
 
 def _older_ids(app: Rota, before: str) -> Iterator[str]:
-    if supports(app.store, Feature.SCAN):  # reads only the ids
+    if supports(app.store, Feature.SCAN) and not is_confined(app._callers_store):  # reads only the ids
         yield from (id for id, _ in extended(app.store).scan(Filter(), before))
         return
-    while rows := app.store.find(Filter(), _SUFFIX_SEARCH_LIMIT, before):
+    while rows := app._callers_store.find(Filter(), _SUFFIX_SEARCH_LIMIT, before):
         yield from (row.id for row in rows)
         before = rows[-1].id

@@ -136,8 +136,11 @@ def jobs(
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    store, before = app.store if as_json or as_csv else previews(app.store), before and resolve_id(app, before)
-    which = where(filters["status"], filters["queue"], filters["task"], filters["key"])
+    store, before = (
+        app._callers_store if as_json or as_csv else previews(app._callers_store),
+        before and resolve_id(app, before),
+    )
+    which = where(filters["status"], filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
     rows = find(store, which, limit, None if next_first else before, {each.options.queue for each in app.tasks.values()})
     if not next_first and (needs_search(filters) or oldest_first):
         wanted, redactor = search_of(app, filters), Redactor(app.tasks)
@@ -226,7 +229,7 @@ def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
     if others := [name.replace("_", "-") for name, value in filters.items() if value and name != "awaiting_signal"]:
         raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
     app = open_existing_app(ctx)
-    summary, now = all_waits(app.store).where(**chosen).summary(), current_time(app)
+    summary, now = all_waits(app._admin_store).where(**chosen).summary(), current_time(app)
     if as_json:
         write_json({"signals": [_group_record(group) for group in summary.groups], "total": summary.jobs})
     elif summary.groups:
@@ -291,7 +294,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         }
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
-    names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.workers())
+    names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.store.workers())
     shown = Redactor(app.tasks).job(cut_job(row, _MAX_READ))
     if call is not None:
         shown = replace(shown, progress=call.progress)

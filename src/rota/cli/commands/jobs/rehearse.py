@@ -89,7 +89,7 @@ def rehearse(ctx: click.Context, tasks: tuple[str, ...], as_json: bool) -> None:
 def _count(app: Rota, tasks: Sequence[str]) -> int:
     """Return the number of jobs to rehearse. A misspelled task must not pass as one without jobs."""
     counts: Counter[str] = Counter()
-    for each in extended(app.store).unfinished_counts(app.now()):
+    for each in extended(app._admin_store).unfinished_counts(app.now()):
         counts[each.task] += each.jobs
     for task in tasks:
         if task not in app.tasks and task not in counts:
