@@ -334,3 +334,115 @@ with schema_context("bolt"):
 assert app.jobs() == [public, foreign]
 assert log.getvalue().count("confine=True") == 1
 """)
+
+
+def test_without_confine_a_key_is_looked_up_on_an_event_loop(run: Callable[[str], str]) -> None:
+    run("""
+import asyncio
+from rota import testing
+from rota.admin.jobs import where
+tenants.instrument()
+job = note.using(key="k").enqueue("public")
+
+async def main():
+    assert testing.assert_enqueued(note.using(key="k")) == job
+    assert len(app.edit_all(where(key="k"), priority=1)) == 1
+
+asyncio.run(main())
+""")
+
+
+def test_metadata_that_asks_for_no_other_tenant_is_replaced_with_a_warning(run: Callable[[str], str]) -> None:
+    run("""
+from rota import current_job
+tenants.instrument()
+
+@app.task(name="forward")
+def forward() -> None:
+    with schema_context("bolt"):
+        note.using(metadata=dict(current_job().metadata)).enqueue("copied")
+
+with schema_context("acme"):
+    forward.enqueue()
+    for_tenant("Acme Inc.").enqueue("label")
+assert run_until(1) == [("copied", "bolt"), ("label", "acme")], ran
+assert log.getvalue().count("which Rota replaces") == 1
+""")
+
+
+def test_a_hook_and_a_declared_schedule_mean_the_present_tenant_of_a_name(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+for_tenant("acme").enqueue("first")
+run_until(1)
+Client.objects.filter(schema_name="acme").update(id=99)
+
+@app.task(name="parent")
+async def parent() -> None:
+    await note.aenqueue("child")
+
+parent.using(metadata={"tenant": "acme"}).schedule(nightly())
+run_until(1.5)
+assert run_until(2) == [("child", "acme")], ran
+note.on_enqueue(lambda call: call.metadata.update(tenant="acme"))
+note.enqueue("hook")
+assert run_until(2) == [("hook", "acme")], ran
+""")
+
+
+def test_an_enqueue_needs_no_access_to_the_tenants_table(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+connection.set_schema("acme", include_public=False)
+note.enqueue("hidden")
+assert not connection.include_public_schema and not log.getvalue()
+connection.set_schema_to_public()
+with transaction.atomic(), schema_context("acme"):
+    connection.cursor().execute("alter table shop_client rename to unreadable")
+    note.enqueue("unreadable")
+    connection.cursor().execute("alter table unreadable rename to shop_client")
+assert run_until(1) == [("hidden", "acme"), ("unreadable", "acme")], ran
+""")
+
+
+def test_the_public_schema_lists_schedules_under_the_names_that_it_gave(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+for name in ("acme", "bolt"):
+    for_tenant(name).save_schedule(nightly(f"weekly-{name}"), "own name")
+    for_tenant(name).save_schedule(nightly(), "same name")
+names = ["rota.tenant:acme:nightly", "weekly-acme", "rota.tenant:bolt:nightly", "weekly-bolt"]
+assert [each.name for each in app.schedules()] == names
+assert [each.name for each in app.schedules(after=("note", "weekly-acme"))] == names[2:]
+assert [each.name for each in app.schedules(name="weekly-bolt")] == ["weekly-bolt"]
+""")
+
+
+def test_a_confined_tenant_cannot_open_a_store_by_its_url(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument(confine=True)
+with schema_context("acme"), raises(Exception, "covers all tenants"):
+    call_command("rota", "jobs", "--url=memory://")
+""")
+
+
+def test_a_tests_tenant_has_the_same_keys_whatever_test_ran_before(run: Callable[[str], str]) -> None:
+    run("""
+from unittest import TestResult
+from django.test import SimpleTestCase
+from django.test.utils import setup_test_environment
+tenants.instrument()
+setup_test_environment()
+
+class Case(SimpleTestCase):
+    databases = {"default"}
+
+    def runTest(self):
+        assert for_tenant("acme").using(key="k").enqueue("job").key == "rota.tenant:acme:k"
+
+for pk in (98, 99):
+    Client.objects.filter(schema_name="acme").update(id=pk)
+    app.jobs()
+    Case()(result := TestResult())
+    assert result.wasSuccessful(), result.errors + result.failures
+""")

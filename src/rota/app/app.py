@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterat
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
-from functools import cached_property, wraps
+from functools import cached_property, partial, wraps
 from inspect import unwrap
 from itertools import islice
 from types import SimpleNamespace
@@ -1089,10 +1089,14 @@ class Rota:
         name of the last schedule as `after`.
         """
         task = optional_task_name(task)
-        wanted = admin.schedules.Selection(task, name, search, after, limit).of_tenant(self._client.tenant())
+        tenant = self._client.tenant()
+        wanted = admin.schedules.Selection(task, name, search, after, limit).of_tenant(tenant)
+        read = partial(admin.schedules.schedules, self._whole_store, self._schedule_registry, self.now(), tasks=self.tasks)
         if task is not None and name is not None:
             wanted = wanted.stored_as(schedule_names.stored_name(self._client, task, name))
-        return admin.schedules.schedules(self._whole_store, self._schedule_registry, self.now(), wanted, self.tasks)
+        if tenant is None and self._client.has_tenants():
+            return schedule_names.listed_in_public(self._client, wanted, read, name)
+        return read(wanted)
 
     aschedules = async_variant(schedules)
 
@@ -1266,9 +1270,9 @@ class Rota:
         return tenant_views.tenant_view(self._client.joined_store() or self._whole_store, self._client.reach())
 
     def _callers_filter(self, where: admin.jobs.Where) -> admin.jobs.Where:
-        if getattr(where, "key", None) is None:  # `change_all` reports a value that is no filter
+        if not (key := getattr(where, "key", None)):  # `change_all` reports a value that is no filter
             return where
-        return replace(where, key=self._client.stored_key(where.key))
+        return replace(where, key=scoped_name(self._client.visible_tenant(), "key", key))
 
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.

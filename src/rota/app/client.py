@@ -192,6 +192,10 @@ class Client:
         """Like `has_tenants`, but imports nothing, and so may be true for an app without them."""
         return self.hooks.tenant is not None
 
+    def visible_tenant(self, named: str | None = None) -> Tenant | None:
+        """Like `tenant`, but returns `None` where the caller's tenant cannot be seen, as on an event loop."""
+        return self.tenant(named) if self.has_tenants() and self.hooks.can_see_tenant() else None
+
     def stored_key(self, key: str | None) -> str | None:
         """Return the name under which the caller's unique key is stored."""
         return key and scoped_name(self.tenant(), "key", key)

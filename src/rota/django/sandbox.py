@@ -20,6 +20,7 @@ from rota._introspection.private_parts import missing, require
 from rota.app import Rota
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.shared.tenants import forget_tenants
 from rota.stores.transactions.deferred import Deferred, DeferredCall, DeferredInsert
 from rota.stores.transactions.django import pending_callbacks
 
@@ -92,6 +93,7 @@ def reset() -> None:
 
     for store in stores:
         empty_store(store)
+        forget_tenants(store)
     for callback in _deferred_writes():
         callback.done = False
 

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import logging
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from functools import cache
 from importlib import import_module
 from typing import Any
 
-from django.db import connections
+from django.db import ProgrammingError, connections, transaction
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
 from rota.app import Rota
-from rota.django.job_state import caller_is_known, identified
+from rota.django import sandbox
+from rota.django.job_state import caller_is_known, identified, public_tenant
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import ScheduleRecords
 from rota.model.context_facts import SCHEDULE
@@ -46,10 +48,14 @@ class Identities:
             return Tenant(name)
         pk = getattr(row, "pk", None)
         if pk is None:
-            pk = _current_pk(name)
+            pk = current_pk(name)
         if pk is None or self._first_id(name, str(pk)) == str(pk):
             return Tenant(name)
         return Tenant(name, str(pk))
+
+    def of_job(self, job: CurrentJob, name: str) -> Tenant | None:
+        """Return the tenant of a running job, for a thread or an event loop that has no connection of the job."""
+        return self.identify(name, None) if self._is_declared(job) else tenant_in(job.metadata)
 
     def owner_of(self, job: CurrentJob, name: str) -> Any:
         """Return the model instance of a job's tenant.
@@ -57,16 +63,14 @@ class Identities:
         If that tenant was deleted, this pauses the job's stored schedule, and raises `Abandon` or `Replaced`.
         """
         row = _tenants().filter(schema_name=name).first()
-        run = SCHEDULE.read(job._claimed.context)
-        schedule = None if run is None else run[0]
-        if schedule is not None and self._app._client.declared_schedule(job.task, schedule) is not None:
-            return _with_schema(row, name)  # code can only mean the present tenant of that name
+        if self._is_declared(job):
+            return _with_schema(row, name)
         owner = tenant_in(job.metadata)
         assert owner is not None
         if row is not None and str(row.pk) == (owner.id or self._first_id(name, str(row.pk))):
             return _with_schema(row, name)
-        if schedule is not None:
-            self._pause(job.task, schedule, owner)
+        if (run := SCHEDULE.read(job._claimed.context)) is not None:
+            self._pause(job.task, run[0], owner)
         if row is None:
             raise Abandon(f"the tenant {name!r} no longer exists")
         raise Replaced(
@@ -74,10 +78,15 @@ class Identities:
             f"primary key, {owner.id or self._first_ids[name]}"
         )
 
+    def _is_declared(self, job: CurrentJob) -> bool:
+        """Return whether code declares the job's schedule. Code can only mean the present tenant of a name."""
+        run = SCHEDULE.read(job._claimed.context)
+        return run is not None and self._app._client.declared_schedule(job.task, run[0]) is not None
+
     def _first_id(self, name: str, id: str) -> str:
         if self._app.eager:
             return id
-        if name not in self._first_ids:
+        if name not in self._first_ids or sandbox.active():  # each test starts with an empty store
             try:
                 self._first_ids[name] = first_tenant(self._app.store, name, id, self._app.now())
             except StoreUnavailable:
@@ -123,9 +132,21 @@ def _with_schema(row: Any, name: str) -> Any:
     return row
 
 
-def _current_pk(name: str) -> Any:
+def current_pk(name: str) -> Any:
+    """Return the primary key of the present tenant of a name, or `None` if there is none or the caller may not read it."""
+
     def query() -> Any:
-        return _tenants().filter(schema_name=name).values_list("pk", flat=True).first()
+        connection = tenant_connection()
+        try:
+            with ExitStack() as stack:
+                if not connection.include_public_schema:
+                    stack.enter_context(public_tenant())
+                if connection.in_atomic_block:  # a refusal must not abort the caller's transaction
+                    stack.enter_context(transaction.atomic(connection.alias))
+                return _tenants().filter(schema_name=name).values_list("pk", flat=True).first()
+        except ProgrammingError as error:  # a database role may lack the grant
+            _warn_of_unreadable_tenants(str(error))
+            return None
 
     def query_and_disconnect() -> Any:
         try:
@@ -138,6 +159,11 @@ def _current_pk(name: str) -> Any:
     # Django allows no query on an event loop, and nothing would close a connection of one of Rota's threads.
     with ThreadPoolExecutor(1) as executor:
         return executor.submit(query_and_disconnect).result()
+
+
+@cache
+def _warn_of_unreadable_tenants(error: str) -> None:
+    log.warning("a tenant cannot be told from a deleted one of its name: let this role read the tenants' table (%s)", error)
 
 
 def _tenants() -> Any:

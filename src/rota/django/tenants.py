@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import partial
+from functools import cache, partial
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -17,12 +17,12 @@ from rota._utils.loops import running_loop
 from rota.django.aliases import get_app, rota_aliases
 from rota.django.job_state import active_tenants, caller_is_known, has_tenants, public_tenant
 from rota.django.surroundings import surroundings_of
-from rota.django.tenant_identity import Identities, Replaced, load_tenant, tenant_connection, tenant_utils
+from rota.django.tenant_identity import Identities, Replaced, current_pk, load_tenant, tenant_connection, tenant_utils
 from rota.errors import ConfigError, StoreError
 from rota.model import JobRow
 from rota.model.control import Abandon
 from rota.rules.options import check_flag
-from rota.rules.tenants import TENANT, Reach, Tenant, tenant_in
+from rota.rules.tenants import TENANT, Reach, Tenant
 from rota.tasks.current_job import CurrentJob, running_job
 
 __all__ = ["instrument"]
@@ -53,6 +53,7 @@ def instrument(*, confine: bool = False) -> None:
             app._hooks.scope_to(partial(_resolve, identities))
             surroundings_of(app).identify = identities.identify
             surroundings_of(app).add(partial(_in_tenant, identities))
+            app._hooks.can_see_tenant = _can_see_tenant
             app._hooks.reach = _Unconfined().reach
         if confine:
             app._hooks.reach = partial(_confined, app._client.tenant)
@@ -104,8 +105,16 @@ def _resolve(identities: Identities, named: str | None) -> Tenant | None:
         return None if named is None else identities.identify(named, None)
     job = running_job()
     if job is not None and _schema() is None:  # this thread or event loop has no connection of the job
-        return tenant_in(job.metadata)
+        return identities.of_job(job, callers)
     return identities.identify(callers, tenant_connection().tenant)
+
+
+def _can_see_tenant() -> bool:
+    try:
+        _callers_schema()
+    except (ConfigError, SynchronousOnlyOperation):
+        return False
+    return True
 
 
 def _confined(callers_tenant: Callable[[], Tenant | None]) -> Reach | None:
@@ -137,11 +146,22 @@ class _Unconfined:
 
 
 def _check_same(callers: str | None, named: str | None) -> None:
-    if callers is not None and named not in (None, callers):
+    """Raise if the call asks for another tenant. Metadata that is only a label, or a copy of the running job's, does not."""
+    if callers is None or named is None or named == callers:
+        return
+    job = running_job()
+    is_copied = job is not None and job.metadata.get(TENANT) == named
+    if not is_copied and (named == tenant_utils().get_public_schema_name() or current_pk(named) is not None):
         raise ConfigError(
             f"this call is made in the tenant {callers!r}, but its metadata names the tenant {named!r}: make it inside "
             f"schema_context({named!r}), or remove that metadata"
         )
+    _warn_of_replaced_metadata()
+
+
+@cache
+def _warn_of_replaced_metadata() -> None:
+    log.warning('a call in a tenant has another value as its metadata "tenant", which Rota replaces: remove or rename it')
 
 
 @contextmanager

@@ -43,6 +43,8 @@ class Target(Struct):
     """A picklable function that loads the app if no option names one; set by a host such as `manage.py`."""
     prepare_worker: Callable[[int], None] | None = None
     """The host's function to call with the concurrency before a worker starts on that app."""
+    refuse_tenant: Callable[[], None] | None = None
+    """The host's function that raises if the command is confined to a tenant, which a store opened by its URL cannot be."""
 
 
 def app_options(command: F) -> F:
@@ -139,6 +141,8 @@ def open_stores(ctx: click.Context, values: Sequence[str]) -> dict[str, Rota]:
 
 
 def _open_url(ctx: click.Context, url: str) -> Rota:
+    if (refuse_tenant := _target(ctx).refuse_tenant) is not None:
+        refuse_tenant()
     url = normalize_url(url)
     return _close_on_exit(ctx, Rota(url, **as_it_is(url)))
 

@@ -35,6 +35,14 @@ def store_tenants(store: Store, ids: dict[str, str], now: Micros | None) -> None
             first_tenant(store, name, id, now)
 
 
+def forget_tenants(store: Store) -> None:
+    """Forget the first tenant of every name. This is for tests: other processes remember them."""
+    if (table := series_table(store)) is None:
+        return
+    for since in table.read([SeriesRange(TENANTS_SINCE)])[1]:
+        table.swap(since.data, since, [SeriesRange(TENANTS)], [])
+
+
 def tenants_since(store: Store) -> Micros | None:
     """Return when tenants were first recorded, if ever."""
     if (table := series_table(store)) is None:

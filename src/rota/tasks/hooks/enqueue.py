@@ -16,7 +16,7 @@ from rota.model import Inserted, NewJob
 from rota.model.batches import BATCH_PREFIX, in_subgroup
 from rota.model.context_facts import METADATA, SCHEDULE
 from rota.rules.options import Options
-from rota.rules.tenants import Tenant, named_tenant, scoped_job, tenant_of
+from rota.rules.tenants import TENANT, Tenant, named_tenant, scoped_job, tenant_of, with_tenant
 from rota.tasks.hooks.registry import EnqueueCall, Hook, Hooks, When
 from rota.tasks.hooks.surroundings import Caller
 
@@ -55,6 +55,7 @@ class HookedEnqueue:
         self._resolve_tenant = hooks.tenant
         self._tenants: dict[str | None, Tenant | None] = {}
         """The results of `_resolve_tenant`, by the name that a job asks for."""
+        self._hooks_tenant: Tenant | None = None
         if hooks.tenant is not None:
             self._tenant_for(options)  # now, because the jobs may be stamped in another thread
 
@@ -64,6 +65,7 @@ class HookedEnqueue:
             with self._caller():
                 for hook in self._hooks:
                     self._enter(hook)
+                self._hooks_tenant = self._tenant_of_hooks()
         except BaseException as error:
             self.__exit__(type(error), error, error.__traceback__)
             raise
@@ -86,7 +88,17 @@ class HookedEnqueue:
         """Return the job with the hooks' metadata and its tenant. The tenant is added even beyond `max_payload`."""
         if self._resolve_tenant is not None and (tenant := self._tenant_for(job)) is not None:
             return scoped_job(tenant, self._with_metadata(job))
-        return self._with_metadata(job)
+        job = self._with_metadata(job)
+        if self._hooks_tenant is not None and self._hooks_tenant.id is not None:
+            return replace(job, context=with_tenant(job.context, self._hooks_tenant))
+        return job
+
+    def _tenant_of_hooks(self) -> Tenant | None:
+        """Return the tenant that the hooks name for a call without one. Its name alone could mean a deleted namesake."""
+        named = self._call.metadata.get(TENANT)
+        if not named or self._resolve_tenant is None or self._tenants != {None: None}:
+            return None
+        return self._resolve_tenant(named)
 
     def _tenant_for(self, call: Options | NewJob) -> Tenant | None:
         if isinstance(call, NewJob) and SCHEDULE.read(call.context) is not None:  # a run belongs to its schedule's tenant

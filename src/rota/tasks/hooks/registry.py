@@ -146,6 +146,8 @@ class Hooks:
         """Whether there is an `on_enqueue` hook, or `tenant`."""
         self.tenant: ResolveTenant | None = None
         """An integration's function that returns the tenant of a call, if it has one."""
+        self.can_see_tenant: Callable[[], bool] = lambda: True
+        """An integration's function that returns whether `tenant` can tell the tenant of this caller."""
         self.reach: Callable[[], Reach | None] | None = None
         """An integration's function that returns which jobs the caller can reach, or `None` for all."""
         self.has_before = False

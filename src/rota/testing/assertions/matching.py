@@ -113,8 +113,9 @@ class Expected:
     def of_caller(self) -> Expected:
         """Return the expectation with its key and sequence as they are stored for the caller's tenant."""
         options = self.options
-        if self.given.isdisjoint(("key", "sequence")) or (tenant := self.app._client.tenant(named_tenant(options))) is None:
+        if self.given.isdisjoint(("key", "sequence")):
             return self
+        tenant = self.app._client.visible_tenant(named_tenant(options))
         key = options.key and scoped_name(tenant, "key", options.key)
         sequence = options.sequence and scoped_name(tenant, "sequence", options.sequence)
         return dataclasses.replace(self, options=structs.replace(options, key=key, sequence=sequence))

@@ -27,6 +27,7 @@ from rota.django import sandbox
 from rota.django.aliases import AppLoader, get_alias, rota_aliases
 from rota.django.checks import check_options, check_pools
 from rota.django.framework import LOGGERS
+from rota.django.job_state import active_tenants
 from rota.errors import ConfigError
 from rota.rules.queues.choice import choose_queues, read_queues, write_queues
 
@@ -133,7 +134,11 @@ def _parse(argv: list[str], options: Mapping[str, Any]) -> tuple[list[str], dict
     if known.verbosity in _LOG_LEVELS:
         worker["log_level"] = _LOG_LEVELS[known.verbosity]
     color = known.force_color if known.force_color or known.no_color else None
-    target = Target(loader=AppLoader(name), prepare_worker=lambda concurrency: _prepare_worker(name, concurrency))
+    target = Target(
+        loader=AppLoader(name),
+        prepare_worker=lambda concurrency: _prepare_worker(name, concurrency),
+        refuse_tenant=lambda: _refuse_tenant(name),
+    )
     return [*args, *argv[end:]], {"obj": target, "color": color, "default_map": {"worker": worker}}
 
 
@@ -153,6 +158,11 @@ def _project_directory() -> Path:
         return script.absolute().parent
     base = Path(getattr(settings, "BASE_DIR", "."))
     return base if base.is_dir() else Path.cwd()
+
+
+def _refuse_tenant(alias: str) -> None:
+    if active_tenants():
+        get_alias(alias).app._client.refuse_tenant()
 
 
 def _prepare_worker(alias: str, concurrency: int) -> None:
