@@ -547,7 +547,7 @@ class Client:
             )
             admin.followers.warn_of_stranded(store, given, revived)
             if given[0].refusal and revived:
-                refusal = f"{given[0].refusal}. Its followers were retried, and now follow the newest job of its key"
+                refusal = f"{given[0].refusal}. Its followers were retried, and depend on the newest job of its key instead"
                 return [Changed(id, given[0].before, given[0].after, refusal)]
             return given[:1]
 
