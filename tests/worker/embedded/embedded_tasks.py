@@ -29,9 +29,13 @@ def linger(seconds: float) -> None:
         pause.wait(0.02)
 
 
+stopping = asyncio.Event()
+
+
 @app.task(name="charge", queue="mail", at_most_once=True)
 async def charge() -> None:
     print("a charge has begun", flush=True)
     while not current_job().should_stop:  # noqa: ASYNC110
         await asyncio.sleep(0.02)
+    stopping.set()
     await asyncio.sleep(0.1)

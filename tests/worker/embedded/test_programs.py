@@ -174,3 +174,15 @@ def test_a_simple_server_for_wsgi_starts_it_with_the_first_request(programs: Pro
         server.send(signal.SIGTERM)
         assert server.ended() == 143
         assert handed_back(app, id)
+
+
+@on_sqlite
+@pytest.mark.parametrize("form", ["block", "astart"])
+@pytest.mark.slow
+def test_a_main_coroutine_that_returns_during_the_shutdown_still_exits_with_143(programs: Programs, form: str) -> None:
+    with Rota(programs.url) as app:
+        app.named("charge").using(queue="mail").enqueue()
+        program = programs.script("returning_script.py", form)
+        program.has_said("a charge has begun")
+        program.send(signal.SIGTERM)
+        assert program.ended() == 143

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import _thread
+import math
 import signal
 import sys
+from contextlib import suppress
+from contextvars import Context
 from types import FrameType
+from typing import TYPE_CHECKING
 
 from rota._utils.loops import running_loop
 from rota._utils.os_signals import TERMINATE, StopRequests, acknowledge, repeat, unwind
 from rota.tasks.current_job import running_job
 from rota.worker.embedded.restarter import Restarter
+
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
 
 
 class SigtermHandler:
@@ -22,7 +29,8 @@ class SigtermHandler:
     def __init__(self) -> None:
         self._users = 1
         self._requests = StopRequests()
-        self._is_deferred = False
+        self._has_deferred = False
+        self._is_exit_due = False
         self.on_programs_loop: dict[object, tuple[Restarter, float]] = {}
         """The restarter and the shutdown timeout of each worker whose async jobs run on the program's event loop."""
 
@@ -43,17 +51,15 @@ class SigtermHandler:
         if not self._requests.accept(number):
             return
         loop = running_loop()
-        if loop is not None and self.on_programs_loop and not self._is_deferred:
-            self._is_deferred = True
-            _thread.start_new_thread(self._stop_workers_first, (number,))  # `threading` takes locks that this thread may hold
-        elif loop is not None and running_job() is not None:
-            acknowledge(number)
-            loop.call_soon_threadsafe(sys.exit, 128 + number)  # raised here, it would only fail the job
-        else:
-            unwind(SystemExit(128 + number), number)
+        if loop is None or not self.on_programs_loop or self._has_deferred:
+            self._exit()
+            return
+        self._has_deferred = self._is_exit_due = True
+        loop.call_soon_threadsafe(self._exit_with_loop, loop, context=Context())  # the signal may have interrupted a job
+        _thread.start_new_thread(self._stop_workers_first, (loop,))  # `threading` takes locks that this thread may hold
 
-    def _stop_workers_first(self, number: int) -> None:
-        """Let running jobs end, and then send the signal again. An exit from `asyncio.run` would cancel them all at once."""
+    def _stop_workers_first(self, loop: AbstractEventLoop) -> None:
+        """Let running jobs end, and then exit. An exit from `asyncio.run` would cancel them all at once."""
         workers = list(self.on_programs_loop.values())
         try:
             for restarter, timeout in workers:
@@ -61,12 +67,45 @@ class SigtermHandler:
             for restarter, timeout in workers:
                 restarter.stop(timeout)
         finally:
-            repeat(number)
+            repeat(TERMINATE)  # only a signal reaches a loop that is blocked or closed
+            if not self._is_exit_due:  # checked afterwards, because the main thread may exit at any moment
+                acknowledge(TERMINATE)
+            with suppress(RuntimeError):
+                loop.call_soon_threadsafe(self._exit_if_due)
+
+    def _exit_with_loop(self, loop: AbstractEventLoop) -> None:
+        """Exit even if the main coroutine returns first. `asyncio.run` then cancels all tasks, which get to clean up."""
+        import asyncio
+
+        def cancelled(_: object) -> None:
+            if others := asyncio.all_tasks(loop):
+                asyncio.gather(*others, return_exceptions=True).add_done_callback(lambda _: self._exit_if_due())
+            else:
+                self._exit_if_due()
+
+        loop.create_task(asyncio.sleep(math.inf)).add_done_callback(cancelled)
+
+    def _exit_if_due(self) -> None:
+        if self._is_exit_due:
+            self._exit()
+
+    def _exit(self) -> None:
+        self._is_exit_due = False
+        if (loop := running_loop()) is not None and running_job() is not None:
+            acknowledge(TERMINATE)
+            loop.call_soon_threadsafe(sys.exit, 128 + TERMINATE)  # raised here, it would only fail the job
+        else:
+            unwind(SystemExit(128 + TERMINATE), TERMINATE)
 
     def release(self) -> None:
+        """Note that a worker has stopped. Raises `SystemExit` if SIGTERM has waited only for that."""
         self._users -= 1
-        if not self._users and not self._is_deferred:  # the default action would turn the repeated signal into a kill
-            self.uninstall()
+        try:
+            if not self.on_programs_loop:
+                self._exit_if_due()
+        finally:
+            if not self._users:
+                self.uninstall()
 
     def uninstall(self) -> None:
         if signal.getsignal(TERMINATE) is self:

@@ -348,9 +348,9 @@ class EmbeddedWorker(Generic[AppT]):
 
     def _uninstall_sigterm(self) -> None:
         if self._sigterm_handler is not None and threading.current_thread() is threading.main_thread():
-            self._sigterm_handler.on_programs_loop.pop(self, None)
-            self._sigterm_handler.release()
-            self._sigterm_handler = None
+            handler, self._sigterm_handler = self._sigterm_handler, None
+            handler.on_programs_loop.pop(self, None)
+            handler.release()
 
 
 async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None]) -> None:
