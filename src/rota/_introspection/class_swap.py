@@ -41,11 +41,25 @@ def _needs_swap(target: object) -> bool:
     return not hasattr(type(target), "_rota_class") and type(target) is target.__class__
 
 
+class _NoSubclassHook:
+    """Hides the `__init_subclass__` of the classes that follow it in the method resolution order."""
+
+    __slots__ = ()
+
+    def __init_subclass__(cls) -> None:
+        pass
+
+
 @cache
 def _subclass(base: type, overrides: type) -> type:
     """The methods are copied, because a second base class would change the layout of instances."""
     namespace = {name: getattr(overrides, name) for name in dir(overrides) if not name.startswith("__")}
     namespace |= {"__slots__": (), "__module__": base.__module__, "__qualname__": base.__qualname__}
-    subclass: Any = type(base.__name__, (base,), namespace)
+    subclass: Any
+    try:
+        subclass = type(base.__name__, (base,), namespace)
+    except TypeError:  # its `__init_subclass__` forbids subclasses, or requires arguments
+        metaclass = type("Unchecked", (type(base),), {"mro": lambda cls: [cls, _NoSubclassHook, *base.__mro__]})
+        subclass = metaclass(base.__name__, (base,), namespace)
     subclass._rota_class = subclass
     return cast(type, subclass)

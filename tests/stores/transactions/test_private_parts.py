@@ -71,14 +71,15 @@ def renamed(name, *modules):
 
 
 def final(cls):
-    def refuse(subclass):
-        raise TypeError("this class is final")
+    """Make the class behave like a compiled one that cannot be extended."""
+    subclass = class_swap._subclass
 
-    def change(patch):
-        class_swap._subclass.cache_clear()
-        patch.setattr(cls, "__init_subclass__", classmethod(refuse), raising=False)
+    def refuse(base, overrides):
+        if base is cls:
+            raise TypeError("not an acceptable base type")
+        return subclass(base, overrides)
 
-    return change
+    return lambda patch: patch.setattr(class_swap, "_subclass", refuse)
 
 
 NO_EXEC_COMMAND = renamed("_exec_command", "psycopg._connection_base", "psycopg.transaction")
@@ -145,3 +146,26 @@ def test_an_enqueue_does_not_guess_whether_aiosqlite_commits(opened, part, sqlit
     with pytest.raises(ConfigError, match=rf"aiosqlite \d.*{part}"):
         asyncio.run(enqueue())
     assert sqlite_shop.found() == ([], [])
+
+
+@pytest.mark.parametrize(("commits", "status"), [(True, "succeeded"), (False, "failed")])
+def test_a_connection_class_that_forbids_subclasses_is_observed_too(commits, status):
+    class Final(aiosqlite.Connection):
+        def __init_subclass__(cls):
+            raise TypeError("this class is final")
+
+    with Rota("memory://") as app:
+
+        @app.transaction
+        async def db():
+            async with Final(lambda: sqlite3.connect(":memory:"), 64) as connection:
+                yield connection
+                await (connection.commit() if commits else connection.rollback())
+
+        @app.task(max_attempts=1, keep_result=True)
+        async def work():
+            await (await db.aget()).execute("create table orders (id)")
+
+        job = work.enqueue()
+        app.drain()
+        assert job.refresh().status == status
