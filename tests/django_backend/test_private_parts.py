@@ -96,3 +96,17 @@ def test_a_missing_part_is_named(case, tmp_path, monkeypatch):
     )
     assert done.returncode == 0, done.stderr
     assert re.search(rf"(?i)(django|django-tasks|asgiref) \d.*{arguments[1]}.*install a newer Rota", done.stdout)
+
+
+def test_a_program_that_wraps_djangos_test_set_up_is_not_refused(monkeypatch):
+    from django.core import mail
+    from django.test import utils
+
+    from rota.django import sandbox
+
+    set_up = utils.setup_test_environment
+    monkeypatch.setattr(utils, "setup_test_environment", lambda debug=None: set_up(debug))
+    monkeypatch.setattr(mail, "outbox", [], raising=False)
+    monkeypatch.delattr(utils._TestState, "saved_data", raising=False)
+    monkeypatch.setattr("rota.testing.pytest_plugin.running", False)
+    assert not sandbox.active()

@@ -49,7 +49,9 @@ def active() -> bool:
 def _marks_test_runs(utils: Any) -> bool:
     """Return whether Django would set the attribute that `active` reads. It exists only during a test run."""
     code = getattr(unwrap(getattr(utils, "setup_test_environment", object)), "__code__", None)
-    return code is None or {"_TestState", "saved_data"} <= set(code.co_names)
+    if code is None or "outbox" not in code.co_names:  # a wrapper or compiled code shows nothing
+        return True
+    return {"_TestState", "saved_data"} <= set(code.co_names)
 
 
 def in_test_case() -> bool:
