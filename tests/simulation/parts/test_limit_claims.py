@@ -9,6 +9,7 @@ from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
 from rota.execution.limits.rates import Reservation
 from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Reserved
+from rota.stores.base.channel import ChannelFeatures
 from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limits.claims import LimitClaims
 from rota.worker.dispatch.limits.pacer import Pacer
@@ -19,7 +20,7 @@ CHANNEL = SimpleNamespace(hands_over=True)
 
 
 class Claims(LimitClaims):
-    def __init__(self, worker):
+    def __init__(self, worker, channel=CHANNEL):
         self.sent = []
 
         def send(_channel, id, outcomes, request):
@@ -28,6 +29,7 @@ class Claims(LimitClaims):
 
         used = (worker.link, worker.slots, worker.fetcher, worker.poller, worker.completer)
         super().__init__(worker.app, worker.app._limit_registry, *used, send=send, accept=lambda: None)
+        self.hands_over = ChannelFeatures.of(channel).hands_over
 
 
 def with_permit(worker):
@@ -67,7 +69,7 @@ def test_a_claim_is_due_when_a_job_has_corrected_its_cost(parts):
 @pytest.mark.parametrize("channel", [CHANNEL, object()], ids=["current", "of an earlier release"])
 def test_a_handover_is_asked_only_of_a_channel_that_has_it(parts, channel):
     worker = parts(concurrency=1)
-    claims = Claims(worker)
+    claims = Claims(worker, channel)
     worker.completer.add((with_permit(worker), SUCCEEDED))
     claims.exchange(channel, worker.id)
     [(_, request)] = claims.sent

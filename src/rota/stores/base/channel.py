@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
+
+from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
@@ -13,10 +15,7 @@ from rota.model import ClaimRequest, Completion, FinishResult, Tally
 class WorkerChannel(Protocol):
     """A worker's dedicated connection to the store, on which it sends requests and waits for notifications.
 
-    A channel that implements `ClaimRequest.handover` has the attribute `hands_over = True`, and one that implements
-    `ClaimRequest.plain_only` has `claims_plain = True`. One that prepares for `when_rung` in the store may have a method
-    `post_idle(ends, when_rung)`, which replaces a `post` without a claim if the worker will then wait with that request.
-    It has `delivers = True` if the store then claims a new job for the worker when it is enqueued.
+    A channel may declare any of `ChannelFeatures` as an attribute.
 
     One thread owns the channel. After the connection is lost, every operation raises `StoreUnavailable` and the worker needs a
     new channel. A request without a reply may or may not have taken effect.
@@ -55,3 +54,26 @@ class WorkerChannel(Protocol):
     def close(self) -> None:
         """Release the connection. Idempotent."""
         ...
+
+
+class ChannelFeatures(Struct, frozen=True):
+    """What a channel can do beyond `WorkerChannel`. A channel of a custom store may declare none of these."""
+
+    hands_over: bool = False
+    """Whether it implements `ClaimRequest.handover`."""
+    claims_plain: bool = False
+    """Whether it implements `ClaimRequest.plain_only`."""
+    wakes_one: bool = False
+    """Whether a new job wakes only one of the idle workers."""
+    reports_commits: bool = False
+    """Whether every commit ends its `wait`, also one that adds no job."""
+    post_idle: Callable[[Sequence[Completion], ClaimRequest], None] | None = None
+    """Replaces a `post` without a claim, if the worker will then wait with this request."""
+    delivers: bool = False
+    """Whether the store, after `post_idle`, claims a new job for the worker as soon as that job is enqueued."""
+
+    @classmethod
+    def of(cls, channel: WorkerChannel) -> ChannelFeatures:
+        """Return the features that a channel declares."""
+        declared = [name for name in cls.__struct_fields__ if hasattr(channel, name)]
+        return cls(**{name: getattr(channel, name) for name in declared})

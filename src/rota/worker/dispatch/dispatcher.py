@@ -22,6 +22,7 @@ from rota.execution.attempt import LOST, NOBODY, Attempt
 from rota.execution.history.recorder import HistoryRecorder
 from rota.model import ClaimRequest, FinishResult
 from rota.stores.base import Store, WorkerChannel
+from rota.stores.base.channel import ChannelFeatures
 from rota.tasks.app_protocol import App
 from rota.tasks.limits.registry import LimitRegistry
 from rota.worker import primitives
@@ -113,6 +114,7 @@ class Dispatcher:
         self._reconciler = Reconciler(app, store, slots, registration, self._completer, self._transactional, shut_out, batches)
         self._backoff = Backoff(self._shutdown.interrupt_backoff, fail=self.fail)
         self._channel: WorkerChannel | None = None
+        self._features = ChannelFeatures()
         self._errors = 0
         """Unexpected errors since the last step that got a reply and ran to its end."""
         self._got_reply = False
@@ -253,10 +255,15 @@ class Dispatcher:
         return not self._transactional.attempts
 
     def _step(self) -> None:
-        """Enforce deadlines and shutdown, exchange with the store if needed, and sleep until there is more to do."""
+        """Enforce deadlines and shutdown, exchange with the store if needed, and sleep until there is more to do.
+
+        This runs several times for each job, so its parts are paragraphs and not calls.
+        """
         self._liveness.led()
         self.stepped_at = monotonic()
         self._poller.update()
+
+        # End overdue jobs, and release those that should not go on waiting for a slot of this worker.
         self.timeouts.end_overdue()
         if self._shutdown.begun:
             self._shutdown.step()
@@ -269,12 +276,16 @@ class Dispatcher:
             self._fetcher.release_overdue()
             if self._prefetch_check is not None:
                 self._prefetch_check.check()
+
+        # Catch up with what the channel has not reported: lost replies, and outcomes in the jobs' own transactions.
         self._reconciler.update()
         if self._reconciler.needed and not self._requests:  # jobs claimed by a pending request would look orphaned
             self._reconciler.reconcile()
             self._poller.notify()
         if self._transactional.poll():
             self._poller.notify()  # a permit may be free, or a job requeued
+
+        # Write outcomes and claim. The step ends if the channel fails, or if a reply brings a job for this thread.
         channel = self._channel or self._connect()
         if not self._receive(channel) or self._fetcher.own_attempt is not None:
             return
@@ -282,19 +293,26 @@ class Dispatcher:
             self._post(channel)
             if not self._receive(channel) or self._fetcher.own_attempt is not None:
                 return
-        if (quarantine := self._fetcher.quarantine).alone is not None:
-            quarantine.step(stored=not (self._requests or self._completer.pending or self._transactional.attempts))
+
+        # A job that may have crashed a worker runs alone, once all other outcomes are stored.
+        quarantine = self._fetcher.quarantine
+        if quarantine.alone is not None:
+            is_writing = self._requests or self._completer.pending or self._transactional.attempts
+            quarantine.step(stored=not is_writing)
+
+        # Release the prefetched jobs of paused queues and tasks, and queue the jobs that have become due.
         if not self._shutdown.begun:
             self._poller.check_pauses(jobs_wait=self._slots.waiting > 0 or quarantine.alone is not None)
             if queues := self._poller.queues.paused_queues:
                 release_jobs(self._slots, self._slots.take_waiting_in(queues), "its queue was paused")
             if tasks := self._poller.queues.paused_tasks:
                 release_jobs(self._slots, self._slots.take_waiting_in(frozenset(), tasks), "its task was paused")
-            self._poller.promote(share=self._slots.load > 0 and getattr(channel, "wakes_one", False))
+            self._poller.promote(share=self._slots.load > 0 and self._features.wakes_one)
             if self.before_sleep is not None:
                 self.before_sleep()
-        elif self._poller.promoter.releasing:  # for the other workers
+        elif self._poller.promoter.releasing:  # the followers of this worker's last jobs, for the other workers
             self._poller.promote()
+
         if not self._has_work() and not self._done():
             self._sleep(channel)
             if self._poller.promoter.releasing and self._done():  # the last reply has just arrived, and no step follows
@@ -306,8 +324,10 @@ class Dispatcher:
         """Use this channel until it fails."""
         self._channel = channel
         self._fetcher.max_requests = channel.ahead
-        self._fetcher.claims_plain = getattr(channel, "claims_plain", False)
-        self._fetcher.delivers = getattr(channel, "delivers", False)
+        self._features = ChannelFeatures.of(channel)
+        self._fetcher.claims_plain = self._features.claims_plain
+        self._fetcher.delivers = self._features.delivers
+        self._limit_claims.hands_over = self._features.hands_over
         self._poller.notify()  # for jobs that arrived while there was no channel
         self._poller.update()
 
@@ -387,11 +407,12 @@ class Dispatcher:
         """Post outcomes and a claim. Without a claim, an idle worker may post the claim for its next notification."""
         completions = [self._completer.completion(attempt, outcome) for attempt, outcome in outcomes]
         sent_at = monotonic()
-        post_idle = None
-        if request is None:
-            post_idle = getattr(channel, "post_idle", None)
-        if post_idle is not None and (idle := self._request_on_notify()) is not None and idle.worker == worker:
-            post_idle(completions, idle)
+        post_idle = self._features.post_idle
+        next_claim = None
+        if request is None and post_idle is not None:
+            next_claim = self._request_on_notify()
+        if post_idle is not None and next_claim is not None and next_claim.worker == worker:
+            post_idle(completions, next_claim)
         else:
             channel.post(worker, completions, request, self._app.now())
         self._completer.mark_sent(worker)
@@ -454,7 +475,7 @@ class Dispatcher:
 
     def _sleep(self, channel: WorkerChannel) -> None:
         """Sleep until a notification, a reply or the next deadline."""
-        if self._poller.asleep and not self._requests and getattr(channel, "wakes_one", False) and self._cannot_claim():
+        if self._poller.asleep and not self._requests and self._features.wakes_one and self._cannot_claim():
             self._poller.step_aside()
         slots = self._slots
         now = monotonic()
@@ -473,7 +494,7 @@ class Dispatcher:
         until.append(self._shutdown.next_at() if self._shutdown.begun else self._poller.next_at())
         request = None if self._completer.pending else self._request_on_notify()
         timeout = min(until) - now
-        if request is None and getattr(channel, "reports_commits", False) and not (slots.free or self._requests):
+        if request is None and self._features.reports_commits and not (slots.free or self._requests):
             timeout = self._wait_for_outcomes(timeout)
         if channel.wait(timeout, self._wakeup, request):
             self._poller.notify()

@@ -62,6 +62,8 @@ class LimitClaims:
         self._pacer = Pacer(slots, limits)
         self._reserves = app.clock is None and supports(store, Feature.RESERVED_STARTS)  # a test clock stands still
         self._enforced = WithMargins(limits) if self._reserves else limits
+        self.hands_over = False
+        """As in `ChannelFeatures`, for the current channel."""
         self._admit_postponed = False
         self._contended = True
         """Whether held jobs probably wait for the permits that this worker frees."""
@@ -76,7 +78,7 @@ class LimitClaims:
         self._pacer.observe(limited)
         outcomes = self._completer.buffered(worker)
         freeing = [attempt for attempt in limited if attempt.permits]
-        handover = self._handover_request(channel, worker, freeing) if freeing else None
+        handover = self._handover_request(worker, freeing) if freeing else None
         if (plain := self._plain_request(worker, bool(outcomes), bool(freeing), handover is not None)) is not None:
             self._send(channel, worker, outcomes, plain)
             return
@@ -140,10 +142,10 @@ class LimitClaims:
         fetcher.expects_plain = plain is not None
         return plain
 
-    def _handover_request(self, channel: WorkerChannel, worker: str, freeing: Collection[Attempt]) -> ClaimRequest | None:
+    def _handover_request(self, worker: str, freeing: Collection[Attempt]) -> ClaimRequest | None:
         """Return the request that passes on the permits of these ended attempts, if the store can and slots are free."""
         terms = self._limits.handover
-        if not getattr(channel, "hands_over", False) or not any(each.permits[0][0] in terms.limits for each in freeing):
+        if not self.hands_over or not any(each.permits[0][0] in terms.limits for each in freeing):
             return None
         return self._fetcher.handover_request(worker, terms, len(freeing))
 
