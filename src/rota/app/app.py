@@ -32,7 +32,7 @@ from rota.errors import ConfigError, JobNotFound, NotSupported
 from rota.model import Changed, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
-from rota.rules.limits import ConcurrencyOption, RateOption
+from rota.rules.limits import ConcurrencyOption, RateOption, unnamed_rates
 from rota.rules.logs import LogMode, check_mode
 from rota.rules.options import (
     Options,
@@ -458,6 +458,17 @@ class Rota:
     def _warn_of(self, task: Task[..., Any, Any]) -> None:
         if task._warning is not None and all(other._warning != task._warning for other in self.tasks.values()):
             log.warning("%s", task._warning)
+        for limit in task._unnamed_rates:
+            sharing = (each for each in self.tasks.values() if any(limit is own for own in each._unnamed_rates))
+            if (other := next((each for each in sharing if each.name != task.name), None)) is not None:
+                log.warning(
+                    "%s and %s have the same Limit(%r), but it has no name, so each task gets the whole rate: to share the "
+                    "rate, add name=…; otherwise give each task a Limit of its own",
+                    other.name,
+                    task.name,
+                    limit.size,
+                )
+                break
 
     def _announce(self, declared: Task[..., Any, Any] | Resource[Any], *, replaces: bool = False) -> None:
         for watcher in list(declaration_watchers):
@@ -716,6 +727,7 @@ class Rota:
         <State.SUCCEEDED: 'succeeded'>
         >>> app.close()
         """
+        self._client.has_transactions = True
         return Transaction(function, self._runtime.value_of)
 
     def run_one(self, queues: Sequence[str] | None = None, now: datetime | str | None = None) -> Event | None:
@@ -1555,6 +1567,7 @@ def new_task(
     if not (layers := [each.options for each in defaults if each is not None]):
         task = _task_factory(given)(client, function)
         task._warning = _retry_warning(task.name, given)
+        task._unnamed_rates = unnamed_rates(given.get("rate"))
         return task
     is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
     options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
@@ -1567,6 +1580,7 @@ def new_task(
             error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
         raise
     task._warning = _retry_warning(task.name if "retry" in given else "defaults", options)
+    task._unnamed_rates = unnamed_rates(given.get("rate"))
     return task
 
 

@@ -52,7 +52,7 @@ from rota.tasks.hooks.enqueue import HookedEnqueue
 from rota.tasks.hooks.registry import AnyHook, When, checked_hook
 from rota.tasks.hooks.surroundings import Caller
 from rota.tasks.job import Job, adopt, in_transaction, not_found, of_task, result_of
-from rota.tasks.resources.scope import current_scope
+from rota.tasks.resources.scope import current_scope, note_sent_alone
 from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.schedules.registry import Entry, warn_of_misleading_step
 
@@ -102,6 +102,8 @@ class Client:
 
     test_transactions: Observer | None = None
     """Set by `rota.testing.fresh_store`."""
+    has_transactions = False
+    """Whether the app has declared an `@app.transaction`."""
     packages: Packages | None = None
     """Set by a framework that imports the app's modules, and so its enqueue hooks, at first use."""
 
@@ -307,6 +309,8 @@ class Client:
         inserted = await self.batcher.insert(job)
         if inserted.existed:
             self._warn_of_own_key([inserted])
+        elif self.has_transactions:
+            note_sent_alone([inserted.id])
         return Job(self, inserted.id, None, inserted.existed)
 
     async def _acollect_or_insert_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
@@ -483,6 +487,8 @@ class Client:
                     raise JobNotFound(f"job {id} is not stored until its app.together() block ends: read it after the block")
         self._join_test(known)
         found = self.app.store.get(known) if known else []
+        if self.has_transactions and (work := current_scope()) is not None:  # to wait for a job, it must be sent first
+            work.sent_alone -= set(known) - {row.id for row in found if not row.state.final}
         if committed:
             for row in found:
                 if not row.state.final:
@@ -777,6 +783,8 @@ class Client:
     def _handles(self, inserted: list[Inserted], connection: object) -> list[Job[Any]]:
         if running_job() is not None:
             self._warn_of_own_key(inserted)
+        if self.has_transactions and connection is None:
+            note_sent_alone(each.id for each in inserted if not each.existed)
         jobs: list[Job[Any]] = [Job(self, each.id, None, each.existed) for each in inserted]
         return jobs if connection is None else in_transaction(jobs)
 

@@ -329,5 +329,6 @@ def _before_function(attempt: Attempt) -> None:
     _check_not_stopped(attempt)
     if (scope := attempt.resource_scope) is not None:
         scope.kept = frozenset(scope.resources())
+        scope.sent_alone.clear()  # a hook's job is no part of the task's transaction
     if sentry_scope.create():
         keep_context(attempt)  # now, while the scope that a hook has opened is current

@@ -32,7 +32,7 @@ from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError, RotaError
 from rota.model import NEVER, NewJob, State, TaskRow
 from rota.model.admin import Retention
-from rota.rules.limits import ConcurrencyOption, Declared, RateOption
+from rota.rules.limits import ConcurrencyOption, Declared, Limit, RateOption
 from rota.rules.logs import LogMode
 from rota.rules.messages import ID_UNTIL, call_of
 from rota.rules.options import (
@@ -572,6 +572,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
     """Set for a task that `Rota.batch` has declared."""
     _warning: str | None = None
     """A likely mistake in the task's options, which the app logs once."""
+    _unnamed_rates: tuple[Limit, ...] = ()
+    """The rate limits without a name that the task's own declaration has, not its defaults."""
     _remake: Callable[[Any], Task[..., Any, Any]] | None = None
     """Declares a blueprint's task again with the defaults of an app."""
     _app_defaults: object = None

@@ -1,12 +1,14 @@
 """The ways to send a job. Each sends one call of a case's task, with the argument `n=1`."""
 
 import asyncio
+import re
 import sqlite3
 from collections.abc import Callable
 from contextlib import ExitStack, closing, contextmanager
 from contextvars import copy_context
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
+from pathlib import Path
 
 import aiosqlite
 import httpx
@@ -20,6 +22,7 @@ from rota.cli.loader.options import Target
 from rota.http import Api, Grant
 from rota.testing import Clock
 
+OUTBOX_GUIDE = Path(__file__).parents[3] / "docs/stores/outbox.md"
 PARENTS = "parents"
 """The only queue whose jobs run, so that the others stay as they were stored."""
 clock = Clock("2040-01-01T00:00Z")
@@ -66,6 +69,17 @@ class Site(ExitStack):
     @cached_property
     def without_code(self):
         return self.enter_context(Rota(self.url, clock=clock))
+
+    @cached_property
+    def recipe(self):
+        """The names of the manual's outbox, which forwards to this site's app."""
+        code = re.search(r"```python\n(.*?)```", OUTBOX_GUIDE.read_text("utf-8"), re.DOTALL)[1]
+        names = {"__name__": "tasks"}
+        exec(re.sub(r'Rota\("[^"]*"', 'Rota("memory://"', code), names)
+        self.enter_context(names["app"])
+        self.enter_context(names["outbox"])
+        names.update(app=self.app, through_outbox=cache(names["through_outbox"]))
+        return names
 
     @cached_property
     def http(self):
@@ -253,6 +267,11 @@ def rota_send(site, case, app, *arguments):
         raise Refused(result.output)
 
 
+def through_outbox(site, case):
+    site.recipe["through_outbox"](site.task(case)).using(**case.using).enqueue(1)
+    site.recipe["outbox"].drain(now="2100-01-01T00:00Z")
+
+
 def from_sql(site, case):
     case = case.outside_python()
     options = "".join(f', "{name}" => %s' for name in case.using)
@@ -273,6 +292,7 @@ ROUTES = [
         "rota send without code", lambda site, case: rota_send(site, case, site.without_code, "1"), "command", has_code=False
     ),
     Route("rota send --from", lambda site, case: rota_send(site, case, site.app, "--from", "-"), "file"),
+    Route("outbox", through_outbox, "outbox"),
 ]
 JOINING_ROUTES = [
     join(route)

@@ -103,6 +103,10 @@ def refusal(route, case):
         ],
         "command": command_line,
         "file": [*command_line, (given & {"key", "key_until"}, "describes a single job")],
+        "outbox": [
+            (given & {"max_attempts", "expires", "key_until", "replace", "max_delay", "after", "when"}, "cannot forward"),
+            (case.task.get("replace"), "cannot forward replace"),
+        ],
         "sql": [
             (given - SQL_PARAMETERS, "function rota_enqueue.* does not exist"),
         ],
@@ -117,6 +121,8 @@ def differences(route, case):
     fields = {}
     if route.kind == "post":  # the message is a link
         fields["waits"] = 0
+    if route.kind == "outbox" and (case.options.get("delay") or case.options.get("run_at")):  # it elapses in the outbox
+        fields |= {"state": "queued", "due": 0}
     if route.kind == "schedule":
         if case.options.get("delay"):  # a run is due at its scheduled time
             fields |= {"state": "queued", "due": 0, "max_due": None}

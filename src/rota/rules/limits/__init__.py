@@ -139,6 +139,11 @@ def limits_of(
     return tuple(declared.values())
 
 
+def unnamed_rates(rate: RateOption | None) -> tuple[Limit, ...]:
+    """Return the `Limit` objects of a valid `rate` option that have no name, and so count for one task alone."""
+    return tuple(each for _, each in _as_list("rate", rate) if isinstance(each, Limit) and each.name is None)
+
+
 def check_consistent(limits: Iterable[Declared]) -> None:
     """Raise `ConfigError` if limits with the same name have different sizes: the size would then depend on the job.
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import logging
 import threading
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
 from contextvars import ContextVar
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from rota._utils.clock import monotonic
@@ -60,6 +61,8 @@ class ResourceScope:
         """The scope's latest transaction, which may have ended."""
         self.record: Record | None = None
         """The record that commits with the transaction. Set when the work's function has returned."""
+        self.sent_alone: set[str] = set()
+        """The ids of the jobs that the work has enqueued outside any transaction, and has not seen finished."""
         self._declared: Openable | None = None
         """The function of the transaction that is open or opening."""
         self._open: set[open_transaction.OpenTransaction] = set() if outer is None else outer._open
@@ -139,6 +142,7 @@ class ResourceScope:
         if isinstance(error, GeneratorExit):  # the garbage collector is closing an abandoned coroutine, which cannot await
             return None
         self._is_closed |= last
+        self.sent_alone.clear()
         commits = error is None or (not self.in_transaction and (is_wait(error) or is_continue(error)))
         seen = None if commits else error
         failure = None
@@ -237,6 +241,8 @@ class ResourceScope:
             raise
         self.transaction = transaction
         self._open.add(transaction)
+        if self.sent_alone:
+            _warn_of_early_enqueue(self.work.attempt.job.task, declared.name)
         if any(scope._is_interrupted for scope in self._self_and_outer_scopes()):
             transaction.interrupt()
         return transaction
@@ -310,6 +316,17 @@ def scope_for(resource: Openable) -> ResourceScope:
     return own
 
 
+def note_sent_alone(ids: Iterable[str]) -> None:
+    """Remember jobs that the running work has enqueued outside any transaction, in case it opens one later."""
+    scope = current_scope()
+    if scope is None and (job := running_job()) is not None:
+        attempt: Any = attempt_of(job)
+        if hasattr(attempt, "resources") and attempt.ended is None:
+            scope = attempt.resources()
+    if scope is not None:
+        scope.sent_alone.update(ids)
+
+
 async def keep_rate_limits(*, blocking: bool) -> None:
     """Wait until the running job's rate limits let the job continue.
 
@@ -332,6 +349,16 @@ def _warn_if_rate_limited(attempt: Owner, resource: Openable, seconds: float) ->
             seconds,
             resource.name,
         )
+
+
+@lru_cache(256)  # once for each task
+def _warn_of_early_enqueue(task: str, transaction: str) -> None:
+    log.warning(
+        "%s enqueued a job before it opened the transaction %s, so that job can run before the commit, and a rollback does "
+        "not undo it: call get() before the enqueue. To send a job despite a rollback, use a step or an on_failure hook",
+        task,
+        transaction,
+    )
 
 
 def _too_late(resource: Openable) -> ResourceError:
