@@ -14,6 +14,7 @@ from operator import methodcaller
 from types import ModuleType, new_class
 from typing import TYPE_CHECKING, Protocol, cast
 
+from rota._utils.celery_hints import celery_hint, present_names
 from rota._utils.wakeup import Wakeup
 from rota.app import Rota
 from rota.app.client import Client
@@ -213,7 +214,7 @@ def install() -> None:
 
 def _current_names(app: Rota) -> list[str]:
     """Keep the old names out of a shell's completion."""
-    return [name for name in object.__dir__(app) if name not in RENAMED_MEMBERS[Rota]]
+    return [name for name in present_names(app) if name not in RENAMED_MEMBERS[Rota]]
 
 
 def _attribute_alias(name: str) -> property:
@@ -224,7 +225,8 @@ def _attribute_alias(name: str) -> property:
 def submodule(package: str, name: str) -> ModuleType:
     """Return an old or lazy module as an attribute of its package, as in `import rota; rota.operate`."""
     if (path := f"{package}.{name}") not in MOVED_MODULES and path not in LAZY_MODULES:
-        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+        hint = celery_hint("module", [name]) if package == "rota" else ""
+        raise AttributeError(f"module {package!r} has no attribute {name!r}" + (f". {hint}" if hint else ""))
     return import_module(path)
 
 
@@ -234,6 +236,9 @@ class _Finder:
     def find_spec(
         self, fullname: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
+        package, _, name = fullname.partition(".")
+        if package == "rota" and (hint := celery_hint("module", [name])):  # `from rota import …` ends up here
+            raise ImportError(f"cannot import name {name!r} from 'rota'. {hint}", name="rota")
         if fullname not in MOVED_MODULES:
             return None
         is_package = any(other.startswith(f"{fullname}.") for other in MOVED_MODULES)

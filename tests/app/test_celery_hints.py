@@ -12,7 +12,8 @@ from unittest.mock import Mock
 import pytest
 from click.testing import CliRunner
 
-from rota import Blueprint, ConfigError, Cron, Every, Rota
+import rota as package
+from rota import Blueprint, ConfigError, Cron, Every, Retry, Rota
 from rota.cli.group import rota
 
 
@@ -131,3 +132,47 @@ def test_other_libraries_keywords_and_misspelt_ones_name_the_right_one():
         ]:
             with pytest.raises(TypeError, match=hint):
                 call()
+
+
+@pytest.mark.parametrize(
+    ("code", "kind", "spelling"),
+    [
+        ("app.conf", AttributeError, "defaults="),
+        ("app.periodic", AttributeError, "task.schedule"),
+        ("from rota import shared_task", ImportError, "Blueprint"),
+        ("Cron(hour=3)", TypeError, "cron expression"),
+        ("Retry(countdown=3)", TypeError, "use after="),
+        ("task.using(delay=1)()", TypeError, r"\.enqueue"),
+        ("app.transaction()", TypeError, "without parentheses"),
+        ("db()", TypeError, r"get\(\)"),
+        ("with db: pass", TypeError, r"get\(\)"),
+        ("task.enqueue().result(timeout=3)", TypeError, r"wait\(timeout\)"),
+    ],
+)
+def test_a_natural_mistake_gets_the_spelling(shop: Any, code: str, kind: type[Exception], spelling: str) -> None:
+    names = {"app": shop, "task": shop.tasks["noop"], "db": shop.transaction(lambda: (yield)), "Cron": Cron, "Retry": Retry}
+    with pytest.raises(kind, match=spelling):
+        exec(code, names)
+
+
+def test_a_hint_adds_no_attribute(shop: Any) -> None:
+    db, bound = shop.transaction(lambda: (yield)), shop.tasks["noop"].using(delay=1)
+    missing = [(shop, "conf"), (shop, "periodic"), (package, "shared_task"), (db, "__enter__"), (bound, "__call__")]
+    assert [name for each, name in missing if hasattr(each, name) or name in dir(each)] == []
+    with pytest.raises(ConfigError):
+        shop.task(bound)
+
+
+def test_a_retry_records_its_cause_unless_it_has_a_reason(shop: Any) -> None:
+    @shop.task(max_attempts=1)
+    def fetch(options: dict[str, str]) -> None:
+        raise Retry(**options) from ConnectionError("refused")
+
+    jobs = [fetch.enqueue({}), fetch.enqueue({"reason": "busy"})]
+    shop.drain()
+    assert [job.reason for job in jobs] == ["the task asked for another attempt after ConnectionError: refused", "busy"]
+
+
+def test_the_worker_names_its_app_option() -> None:
+    result = CliRunner().invoke(rota, ["worker", "tasks:app"])
+    assert (result.exit_code, "--app shop.tasks:app" in result.output) == (2, True)

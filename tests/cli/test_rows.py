@@ -40,6 +40,7 @@ def read(data: str | bytes, task: Callable[..., Any] = bill, **options: Any) -> 
         "sep=;\nOrders, March;;\n;;\n Order ID ;NAME;Price;\n1;Zoë;19,90;\n\n;;;\n2;007;5;\n",
         "order_id,name,price\n1,Zoë,19.90\n\ufefforder_id,name,price\n2,007,5\n",
         '{"order_id": 1, "name": "Zoë", "price": 19.90}\n\n{"Order ID": 2.0, "name": "007", "price": "5"}',
+        '[\n{"order_id": 1, "name": "Zoë",\n"price": 19.90}, {"order_id": 2, "name": "007", "price": 5}]',
     ],
 )
 def test_other_forms_give_the_same_calls(data: str | bytes) -> None:
@@ -68,7 +69,9 @@ def test_the_way_out_of_a_refused_file_works(data: str | bytes, advice: str, opt
     [
         (b"PK\x03\x04\x14\x00", "xlsx"),
         (" \n", "empty"),
-        ('[{"order_id": 1}]', "not JSON Lines"),
+        ('{\n"order_id": 1}', "not JSON Lines"),
+        ('[{"order_id": 1}]\n[{"order_id": 2}]', "not one JSON array"),
+        ('[{"order_id": 1},', "not one JSON array"),
         ("order_id,name\n1,a\n", "no column for 'price'"),
         ("3,Al,1\n" + CLEAN, "line 1 may be a row"),
     ],
@@ -94,12 +97,21 @@ def test_a_fault_of_the_whole_file_raises(data: str | bytes, cause: str) -> None
         ('{"order_id": 1.23E+11, "name": "a", "price": 1}', "line 1, column 'order_id'"),
         ('{"order_id": 1, "name": "a", "price": 1}\n{"order_id": 1, "na', "line 2 is not a JSON object"),
         ('{"order_id": 1, "name": "a", "price": 1}\n{"order_id": 1, "name": "a"}', "line 2 has no key 'price'"),
+        ('[{"order_id": 1, "name": "a", "price": 1}, [1, "a", 1]]', "item 2 is not a JSON object"),
     ],
 )
 def test_a_bad_row_names_its_line(data: str, error: str) -> None:
     *good, bad = read(data)
     assert error in bad
     assert all(isinstance(each, dict) for each in good)
+
+
+def test_an_array_is_refused_if_it_is_too_large_or_declared_as_lines(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(ArgumentsError, match="leave out --input-format"):
+        read('[{"order_id": 1}]', input_format="jsonl")
+    monkeypatch.setattr("rota.files.json_lines.MAX_LINE", 10)
+    with pytest.raises(ArgumentsError, match="over 10 characters"):
+        read('[\n{"order_id": 1}]')
 
 
 def test_a_comment_above_json_lines_is_the_bad_row() -> None:

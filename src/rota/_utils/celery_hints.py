@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from functools import wraps
-from typing import Any, Literal, NoReturn, TypeVar, cast
+from inspect import getattr_static, signature
+from typing import Any, Literal, NoReturn, TypeGuard, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
 Place = Literal[
     "task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint",
+    "app attribute", "module", "retry", "result",
     "django task", "django using", "django declaration", "django result",
 ]  # fmt: skip
 
@@ -43,6 +45,21 @@ _HINTS: dict[Place, dict[str, str]] = {
         "broker": "pass the URL as the first argument, Rota(url)",
         "backend": "omit it, because the store of Rota(url) also holds the results of tasks with keep_result=True",
     },
+    "app attribute": {
+        "conf": "pass settings to Rota(…), and options for all tasks as defaults={…}",
+    },
+    "module": {
+        "shared_task": "declare the task on a rota.Blueprint() with @blueprint.task, and call app.include(blueprint)",
+    },
+    "retry": {
+        "countdown": "use after=",
+        "eta": "use after=, with the time until then",
+        "exc": "write `raise Retry() from error`",
+        "max_retries": "declare the task with max_attempts=, which includes the first run",
+    },
+    "result": {
+        "timeout": "use job.wait(timeout).result()",
+    },
     "command": {
         "-A": "use --app, for example --app shop.tasks:app",
         "beat": "declare periodic jobs with task.schedule(…), and `rota worker` enqueues them without an extra process",
@@ -55,6 +72,7 @@ _HINTS: dict[Place, dict[str, str]] = {
     },
 }
 _ATTEMPTS = "use max_attempts=, which includes the first run (3 retries are max_attempts=4)"
+_CRON_FIELDS = ("minute", "hour", "day", "month", "day_of_week", "day_of_month", "month_of_year")
 _OTHERS: dict[Place, dict[str, str]] = {
     "using": {
         "retries": _ATTEMPTS,
@@ -70,7 +88,12 @@ _OTHERS: dict[Place, dict[str, str]] = {
         "retry_delay": "use retry=, as in retry='10s'",
         **dict.fromkeys(("cron", "schedule", "every"), "declare the task, and then call task.schedule('0 3 * * *')"),
     },
-    "schedule": dict.fromkeys(("timezone", "tz", "tzinfo"), "use zone=, as in zone='Europe/Berlin'"),
+    "app attribute": {"periodic": "declare the task, and then call task.schedule('0 3 * * *')"},
+    "retry": dict.fromkeys(("delay", "defer"), "use after="),
+    "schedule": {
+        **dict.fromkeys(("timezone", "tz", "tzinfo"), "use zone=, as in zone='Europe/Berlin'"),
+        **dict.fromkeys(_CRON_FIELDS, "use a cron expression, as in Cron('0 3 * * *') for 03:00 every day"),
+    },
     "blueprint": dict.fromkeys(("queue", "priority", "timeout", "max_attempts"), "put it in defaults={…}"),
 }
 """Keywords that other libraries have."""
@@ -127,7 +150,6 @@ def hint_keywords(place: Place) -> Callable[[F], F]:
 
 def _other_hint(place: Place, function: Callable[..., Any], names: Iterable[str], error: TypeError) -> str:
     from difflib import get_close_matches
-    from inspect import signature
 
     known, hints = signature(function).parameters, _OTHERS.get(place, {})
     for name in (name for name in names if name not in known):
@@ -145,25 +167,58 @@ def hint_attributes(place: Place) -> Callable[[C], C]:
     """
 
     def decorate(cls: C) -> C:
-        def listed(self: object) -> list[str]:  # for tab completion and `Mock(spec=task)`
-            return [name for name in object.__dir__(self) if name not in _HINTS[place] or hasattr(self, name)]
-
-        for name in _HINTS[place]:
-            setattr(cls, name, _Missing(place, name))
-        cast(Any, cls).__dir__ = listed
+        for name in _HINTS[place] | _OTHERS.get(place, {}):
+            setattr(cls, name, _Missing(name, keyword_hint(place, [name])))
+        cast(Any, cls).__dir__ = present_names
         return cls
 
     return decorate
 
 
+def hint_protocols(hint: str, *names: str) -> Callable[[C], C]:
+    """Decorate a class so that a call or a `with` block, which need these special methods, names the replacement.
+
+    `callable` then returns true for an instance, so use `is_callable` to validate a function.
+    """
+
+    def decorate(cls: C) -> C:
+        for name in names:
+            setattr(cls, name, _MissingProtocol(name, hint))
+        cast(Any, cls).__dir__ = present_names
+        return cls
+
+    return decorate
+
+
+def is_callable(value: object) -> TypeGuard[Callable[..., Any]]:
+    """Like `callable`, but false for an object whose call only gives a hint."""
+    return callable(value) and not isinstance(getattr_static(type(value), "__call__", None), _Missing)
+
+
+def present_names(instance: object) -> list[str]:
+    """Return `dir` without the names that only give a hint, for tab completion and `Mock(spec=task)`."""
+    names = object.__dir__(instance)
+    return [name for name in names if not isinstance(getattr_static(instance, name, None), _Missing)]
+
+
 class _Missing:
     """An attribute that raises when it is read. An instance or a subclass can still define it."""
 
-    def __init__(self, place: Place, name: str) -> None:
+    def __init__(self, name: str, hint: str) -> None:
         self._name = name
-        self._hint = celery_hint(place, [name])
+        self._hint = hint
         self.__doc__ = f"Not available. {self._hint}"  # `help` lists every name of a class
 
     def __get__(self, instance: object, owner: type) -> NoReturn:
         # Without `name=None`, the traceback would add a guess such as "Did you mean: 'retry'?".
         raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}. {self._hint}", name=None)
+
+
+class ProtocolError(TypeError, AttributeError):
+    """A `TypeError`, as Python raises for a missing special method. As an `AttributeError`, it keeps `hasattr` false."""
+
+
+class _MissingProtocol(_Missing):
+    def __get__(self, instance: object, owner: type) -> NoReturn:
+        problem = "is not callable" if self._name == "__call__" else "is not a context manager"
+        raise ProtocolError(f"{owner.__name__!r} object {problem}: {self._hint}")

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Literal, ParamSpec, Self, TypeVar, Unpack
 
 from msgspec.structs import replace
 
-from rota._utils.celery_hints import hint_keywords
+from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
@@ -143,6 +143,7 @@ def _marking_omitted(method: F) -> F:
     return cast(F, marked)
 
 
+@hint_attributes("app attribute")
 class Rota:
     """A Rota application: declares tasks, enqueues jobs and manages them in one store.
 
@@ -700,7 +701,7 @@ class Rota:
     def transaction(self, function: Callable[[], AsyncIterator[T]], /) -> Transaction[T]: ...
     @overload
     def transaction(self, function: Callable[[], Iterator[T]], /) -> Transaction[T]: ...
-    def transaction(self, function: Callable[[], Any], /) -> Transaction[Any]:
+    def transaction(self, function: Callable[[], Any] | None = None, /) -> Transaction[Any]:
         """Declare a database transaction. Tasks call `get()` or `await aget()` on the returned `Transaction` to open it.
 
         The function yields a connection or session, commits after the `yield`, and rolls back on an exception; sync or async.
@@ -727,6 +728,8 @@ class Rota:
         <State.SUCCEEDED: 'succeeded'>
         >>> app.close()
         """
+        if function is None:
+            raise TypeError("Rota.transaction() takes the function itself: write @app.transaction, without parentheses")
         self._client.has_transactions = True
         return Transaction(function, self._runtime.value_of)
 

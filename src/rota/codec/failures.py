@@ -13,6 +13,7 @@ from typing import Any
 
 from rota.codec.text import clean, escape
 from rota.model import Failure
+from rota.model.control import DEFAULT_RETRY_REASON, Retry
 
 MAX_MESSAGE_LENGTH = 2_000
 MAX_TRACE_LENGTH = 16_000
@@ -59,11 +60,10 @@ def failure_of(error: BaseException) -> Failure:
     'no such order'
     """
     message = message_of(error)
-    return Failure(
-        type=_type_name(error),
-        message=clean(message, MAX_MESSAGE_LENGTH),
-        trace=_truncate_middle(_trace(error, message), MAX_TRACE_LENGTH),
-    )
+    trace = _truncate_middle(_trace(error, message), MAX_TRACE_LENGTH)
+    if message == DEFAULT_RETRY_REASON and issubclass(type(error), Retry) and error.__cause__ is not None:
+        message += f" after {kind_and_message(error.__cause__)}"
+    return Failure(type=_type_name(error), message=clean(message, MAX_MESSAGE_LENGTH), trace=trace)
 
 
 def message_of(error: BaseException) -> str:

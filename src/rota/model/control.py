@@ -7,10 +7,13 @@ from collections.abc import Callable
 from datetime import timedelta
 from types import FrameType
 
+from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import SECOND, Micros, to_delay
 from rota._utils.durations import format_seconds
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
+
+DEFAULT_RETRY_REASON = "the task asked for another attempt"
 
 observers: list[Callable[[Exception, FrameType], None]] = []
 """Called with each exception that is meant to end the running attempt, and the frame that has created it."""
@@ -19,7 +22,7 @@ observers: list[Callable[[Exception, FrameType], None]] = []
 def announce(error: Exception) -> Exception:
     """Pass a new exception to the `observers`, and return it."""
     frame = sys._getframe(1)
-    while frame.f_code.co_name == "__init__" and frame.f_back is not None:
+    while frame.f_code.co_name in ("__init__", "hinted") and frame.f_back is not None:
         frame = frame.f_back
     for observe in observers:
         observe(error, frame)
@@ -38,7 +41,8 @@ class Retry(JobControl):
     """Fail this attempt and retry `after` seconds (or a `timedelta`), overriding the retry policy.
 
     Without `after`, the delay is that of the task's policy, or of the default policy if the task's would not retry.
-    The attempt counts. If it was the last one, the job fails with `reason`.
+    The attempt counts. If it was the last one, the job fails with `reason`. Without a reason,
+    `raise Retry() from error` records that error.
 
     `limit=True` also starts a cooldown: until the delay is over, no worker starts a job under this job's rate limits, or under
     any of its limits if it has no rate limit. `Snooze` does the same without using an attempt. Pass a
@@ -49,10 +53,11 @@ class Retry(JobControl):
     rota.model.control.Retry: the partner is busy
     """
 
+    @hint_keywords("retry")
     def __init__(
         self,
         after: float | timedelta | str | None = None,
-        reason: str = "the task asked for another attempt",
+        reason: str = DEFAULT_RETRY_REASON,
         *,
         limit: bool | str = False,
     ) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, Protocol, Self, TypeVar, cast, o
 
 import msgspec
 
-from rota._utils.celery_hints import hint_attributes
+from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import SECOND, monotonic, to_datetime, to_duration
 from rota._utils.ids import is_id
 from rota._utils.lazy_modules import LazyModule
@@ -281,6 +281,7 @@ class Job(Generic[R_co]):
                     break
         return self
 
+    @hint_keywords("result")
     def result(self) -> R_co:
         """Return the task's return value, decoded to its declared type. A superseded job returns that of its successor.
 

@@ -64,7 +64,34 @@ class Concurrency(Repeatable):
         return slots
 
 
-@click.command(short_help="Start a worker.")
+_SECTIONS = {
+    "Everyday options": ("--app", "--queues", "--concurrency", "--processes", "--burst", "--reload", "--log-level", "--help"),
+    "Jobs": ("--exclude-queues", "--prefetch", "--shutdown-timeout", "--lease", "--poll", "--poll-minimum"),
+    "Processes": ("--max-jobs", "--max-memory", "--wedged-after", "--prestart", "--fork"),
+    "Code": ("--app-dir", "--reload-dir"),
+    "Monitoring": ("--name", "--log-format", "--health-port", "--health-host"),
+}
+"""The options under each heading of the help."""
+
+
+class WorkerCommand(click.Command):
+    """Groups its options in the help, and names `--app` if the app is passed as an argument."""
+
+    allow_extra_args = True
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        if (extra := super().parse_args(ctx, args)) and not ctx.resilient_parsing:
+            ctx.fail(f"Got unexpected extra argument ({' '.join(extra)}). Name the app with --app, as in --app shop.tasks:app")
+        return extra
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        records = {name: param.get_help_record(ctx) for param in self.get_params(ctx) for name in param.opts}
+        for heading, names in _SECTIONS.items():
+            with formatter.section(heading):
+                formatter.write_dl([record for name in names if (record := records.get(name))])
+
+
+@click.command(cls=WorkerCommand, short_help="Start a worker.")
 @app_options
 @click.option(
     "--queues",

@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from rota._utils.celery_hints import is_callable
 from rota._utils.signatures import read_signature
 from rota.codec import Signature
 from rota.codec.dates import unfaked
@@ -43,7 +44,7 @@ def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature
 
 
 def _new_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
-    if not callable(function):
+    if not is_callable(function):
         run.fail(ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it"))
     try:
         read_signature(function)
