@@ -9,6 +9,7 @@ import re
 import signal
 import tracemalloc
 from collections.abc import Iterator
+from datetime import date
 from pathlib import Path
 from shutil import copyfile
 from typing import Any
@@ -57,6 +58,9 @@ def make_app(url: str, **options: Any) -> Rota:
     @app.task(name="text", keep_result=True)
     def text(phone: str, amount: float = 0, status: str | None = "new", **more: str) -> float:
         return float(phone) if phone == "nan" else amount
+
+    @app.task(name="bill")
+    def bill(due: date | None = None, price: int | float = 0, paid: date | None = None, tax: float = 0) -> None: ...
 
     for name, replace in (("unique", False), ("debounced", True)):
 
@@ -235,6 +239,47 @@ def outcomes_of(app: Rota, rows: str, task: str, *options: str, status: int = 0)
     resume = token(send(app, rows, task, *options).stderr)
     app.drain()
     return send(app, rows, task, *options, "--wait", "--resume", resume, status=status).stdout
+
+
+def arguments(app: Rota) -> list[list[object]]:
+    return [list(job.to_dict()["kwargs"].values()) for job in app.jobs()][::-1]
+
+
+def test_each_column_settles_its_own_dates_and_numbers(app: Rota) -> None:
+    rows = "due;price;paid;tax\n03/02/2027;1.234;03/02/2027;1.234\n15/01/2027;19,5;01/15/2027;0.5\n"
+    errors = send(app, rows, "bill").stderr
+    assert arguments(app) == [["2027-02-03", 1234, "2027-03-02", 1.234], ["2027-01-15", 19.5, "2027-01-15", 0.5]]
+    assert errors.count("column 'due' is read with the day first, as '15/01/2027' in line 3 shows") == 1
+
+
+@pytest.mark.parametrize(
+    ("rows", "options"),
+    [
+        ("due\n03/02/2027\n15/01/2027\n03/28/2027\n", []),
+        ("due\n03/02/2027\n15.01.2027\n2027-01-15\n15 Jan 2027\n", []),
+        ("due,paid\n03/02/2027,15/01/2027\n", []),
+        ("due\n03/02/2027\n15/01/2027\n", ["--date-format", "mdy"]),
+        ("price;tax\n1,234;1\n1,5;1\n1.5;1\n", []),
+        ('price,tax\n"1,234",1.234\n"1,5",1\n', []),
+        ('[{"price": "1,234"}, {"price": 1.5}]', []),
+    ],
+)
+def test_a_column_that_its_rows_do_not_settle_is_refused(app: Rota, rows: str, options: list[str]) -> None:
+    errors = send(app, rows, "bill", *options, status=1).stderr
+    assert ("is not a date in the order mdy" if options else "is ambiguous") in errors
+
+
+def test_a_file_that_needs_no_convention_gets_none(app: Rota) -> None:
+    assert "is read with" not in send(app, "due,price\n15/01/2027,1.000\n03/28/2027,2.5\n", "bill").stderr
+    assert repr(arguments(app)) == repr([["2027-01-15", 1.0], ["2027-03-28", 2.5]])
+
+
+def test_outcomes_keep_a_convention_without_the_row_that_proved_it(app: Rota) -> None:
+    header, first, second, _ = outcomes_of(app, "price;tax\n1.234;1\n1;1.234\n1,5;1.5\n", "bill").splitlines()
+    assert "first read with --decimal-mark comma" in send(app, f"{header}\n{first}", "bill", status=1).stderr
+    assert "original file" in send(app, f"{header}\n{second}", "bill", "--decimal-mark", "comma", status=1).stderr
+    send(app, f"{header}\n{first}", "bill", "--decimal-mark", "comma")
+    assert arguments(app)[-1] == [1234, 1]
 
 
 def test_outcomes_that_are_sent_again_give_the_same_arguments(app: Rota) -> None:

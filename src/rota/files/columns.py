@@ -84,13 +84,24 @@ class Target:
             )
         return names
 
-    def cell_type(self, name: str, numbers: Numbers) -> CellType:
-        return CellType(self.fields.get(name) or self.others or Field(Any, False), self._options.spelling, numbers)
+    def cell_types(self, fields: dict[str, str], *, point_by_default: bool) -> dict[str, CellType]:
+        """Return a reader for each of these matched columns, for one pass over the file."""
+        return self._cell_types(fields, self._options, point_by_default)
+
+    def _cell_types(self, fields: dict[str, str], options: ReadOptions, point_by_default: bool) -> dict[str, CellType]:
+        has_commas = any(each.value == "," for each in options.conventions)
+        shared = Numbers(options.decimal_mark, point_by_default and not has_commas)
+        types = {}
+        for column, name in fields.items():
+            spelling = options.for_column(column).spelling
+            numbers = Numbers(spelling.decimal_mark) if spelling.decimal_mark else shared
+            types[column] = CellType(self.fields.get(name) or self.others or Field(Any, False), spelling, numbers)
+        return types
 
     def csv_check(self, fields: dict[str, str]) -> Callable[[Row], bool]:
         """Return `Rows.fits_csv` for these matched columns."""
-        numbers = Numbers(self._options.decimal_mark, point_by_default=True)
-        readers = [(column, name, self.cell_type(name, numbers).read) for column, name in fields.items()]
+        types = self._cell_types(fields, self._options.for_outcomes(), point_by_default=True)
+        readers = [(column, name, types[column].read) for column, name in fields.items()]
 
         def fits(row: Row) -> bool:
             texts = {column: as_text(row.cells.get(column)) for column in fields}

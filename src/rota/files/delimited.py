@@ -9,7 +9,6 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple
 
-from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.values import OMIT, CellType, warn_once
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
@@ -46,6 +45,8 @@ class Header(NamedTuple):
 
 
 class DelimitedRows:
+    unit = "line"
+
     def __init__(self, file: TextFile, targets: list[Target], options: ReadOptions) -> None:
         csv.field_size_limit(max(MAX_LINE, csv.field_size_limit()))
         self._file = file
@@ -81,7 +82,11 @@ class DelimitedRows:
         self._fits_csv = target.csv_check(self._fields)
 
     def fits_csv(self, row: Row) -> bool:
-        return self._options.quoting != "backslash" or self._fits_csv(row)
+        may_differ = self._options.quoting == "backslash" or self._options.conventions
+        return not may_differ or self._fits_csv(row)
+
+    def cell_types(self) -> dict[str, CellType]:
+        return self._target.cell_types(self._fields, point_by_default=self._header.delimiter == "," and len(self._names) > 1)
 
     def __iter__(self) -> Iterator[Row]:
         readers = self._cell_readers()
@@ -162,10 +167,7 @@ class DelimitedRows:
         return None
 
     def _cell_readers(self) -> Readers:
-        numbers = Numbers(self._options.decimal_mark, point_by_default=self._header.delimiter == "," and len(self._names) > 1)
-        return [
-            (self._names.index(column), name, self._target.cell_type(name, numbers)) for column, name in self._fields.items()
-        ]
+        return [(self._names.index(column), self._fields[column], kind) for column, kind in self.cell_types().items()]
 
     def _row(self, line: int, cells: list[str], width: int, readers: Readers) -> Row:
         count = len(cells)

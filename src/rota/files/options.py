@@ -7,9 +7,27 @@ from datetime import tzinfo
 from typing import Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from rota.codec.cells.values import Spelling
+from rota.codec.values import brief
 from rota.rules.times import load_zone
+
+_MEANINGS = {"dmy": "the day first", "mdy": "the month first", ".": "a decimal point", ",": "a decimal comma"}
+
+
+class Convention(Struct, frozen=True):
+    """The value of an option that the rows of one column prove."""
+
+    column: str
+    option: str
+    """`date_format` or `decimal_mark`."""
+    value: str
+    proof: str
+    """A cell that fits no other value, and where it is."""
+
+    def __str__(self) -> str:
+        return f"column {brief(self.column)} is read with {_MEANINGS[self.value]}, as {self.proof} shows"
 
 
 class ReadOptions(Struct, frozen=True):
@@ -26,11 +44,24 @@ class ReadOptions(Struct, frozen=True):
     duration_unit: str | None = None
     constants: frozenset[str] = frozenset()
     """The parameters that `--kwargs` fills, which therefore need no column."""
+    conventions: tuple[Convention, ...] = ()
+    """What the file's columns prove about the options that are not declared."""
 
     @classmethod
     def of(cls, params: dict[str, Any]) -> ReadOptions:
         """Remove these options from a command's parameters, and return them."""
         return cls(**{name: value for name in cls.__struct_fields__ if (value := params.pop(name, None))})
+
+    def for_column(self, column: str) -> ReadOptions:
+        """Return the options with this column's conventions declared."""
+        return replace(self, **{each.option: each.value for each in self.conventions if each.column == column})
+
+    def for_outcomes(self) -> ReadOptions:
+        """Return the options for sending the CSV of `--wait` again, which may have lost the rows that proved a convention.
+
+        Where columns differ, the first one counts. `Rows.fits_csv` finds the rows that would then change.
+        """
+        return replace(self, conventions=(), **{each.option: each.value for each in reversed(self.conventions)})
 
     @property
     def spelling(self) -> Spelling:

@@ -7,10 +7,12 @@ from typing import Any, Protocol
 
 from msgspec import Struct
 
+from rota.codec.cells.values import CellType
+
 
 class Row(Struct):
     line: int
-    """The line of the file on which the row starts, from 1."""
+    """The line of the file on which the row starts, or its position in a JSON array, from 1."""
     cells: dict[str, Any]
     """The values as the file has them, by column."""
     kwargs: dict[str, Any]
@@ -22,8 +24,14 @@ class Row(Struct):
 class Rows(Protocol):
     columns: list[str]
     """The names as the file has them, including ignored columns."""
+    unit: str
+    """What `Row.line` counts: `line` or `item`."""
 
     def __iter__(self) -> Iterator[Row]: ...
+
+    def cell_types(self) -> dict[str, CellType]:
+        """Return a new reader for each column that is used."""
+        ...
 
     def fits_csv(self, row: Row) -> bool:
         """Return whether the row's cells would give the same arguments from a CSV file, which has no types and no null."""

@@ -20,7 +20,7 @@ _DELIMITERS = {"tab": "\t", "\\t": "\t", "comma": ",", "semicolon": ";"}
 
 
 def read_options(command: F) -> F:
-    """Add an option for each field of `ReadOptions` except `constants`."""
+    """Add an option for each field of `ReadOptions` except `constants` and `conventions`."""
     options: list[tuple[str, Any, str | None, str]] = [
         ("--input-format", click.Choice(["csv", "tsv", "jsonl"]), None, "Format of the file. Default: by its first line."),
         ("--encoding", _encoding, "NAME", "Encoding of the file, such as windows-1252. Default: UTF-8 or UTF-16."),

@@ -58,7 +58,7 @@ class Outcomes:
         self._app, self._source, self._run, self._as_json = app, source, run, as_json
         self._redactor = Redactor(app.tasks)
         self._renamed = {fold(column): name for column, name in source.options.rename_column}
-        self._read_with = needed_options(source.bound._task.signature, source.options, list(source.columns))
+        self._read_with = needed_options(source.bound._task.signature, source.options.for_outcomes(), list(source.columns))
         self._bar = ProgressBar(source.bound._task.name, source.total)
         self._explain_at = monotonic() + _EXPLAIN_AFTER
         self._counts: Counter[str] = Counter()

@@ -12,11 +12,13 @@ from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import click
+from msgspec.structs import replace
 
 from rota._utils.formats import plural
 from rota.cli.output.console import echo
 from rota.errors import ArgumentsError
 from rota.files import ReadOptions, Row, Rows, read_rows
+from rota.files.conventions import find_conventions
 from rota.files.written import is_listing
 from rota.model import NewJob
 from rota.tasks.limits.registry import LimitRegistry
@@ -51,7 +53,7 @@ def _version(path: str) -> tuple[int, int] | None:
 
 @dataclass
 class Source:
-    """`check` sets the fields that have no argument."""
+    """`check` sets the fields that have no argument, and the conventions of `options`."""
 
     file: BinaryIO
     options: ReadOptions
@@ -75,11 +77,32 @@ class Source:
 
     def check(self) -> None:
         """Build every job without storing it. Reports the first bad rows, and raises if there are any."""
+        bad, errors = self._check_rows()
+        # Only a refused file is searched, so that a convention never changes a file that can be read without it.
+        if bad and (conventions := find_conventions(self.rows(), self.options)):
+            self.options = replace(self.options, conventions=conventions)
+            for convention in conventions:
+                echo(f"rota: {convention}", err=True)
+            bad, errors = self._check_rows()
+        for error in errors:
+            echo(error, err=True)
+        if bad:
+            shown = f" (the first {_MAX_REPORTED} are shown)" if bad > _MAX_REPORTED else ""
+            raise click.ClickException(f"{plural(bad, 'bad row')} of {self.total}{shown}, so nothing was enqueued")
+        self.file.seek(0)
+        digest = hashlib.sha256(f"{self.bound._task.name} {self.total} ".encode())
+        while block := self.file.read(1 << 20):
+            digest.update(block)
+        self.digest = digest.hexdigest()[:12]
+
+    def _check_rows(self) -> tuple[int, list[str]]:
+        """Return the number of bad rows, and the errors of the first ones."""
         task, limits, bad, largest = self.bound._task, LimitRegistry(), 0, 1
         if task.limits:
             limits.add(task)
-        rows = self.rows()
+        rows, errors = self.rows(), []
         lists_jobs = is_listing(rows.columns)
+        self.total = 0
         for row in rows:
             if lists_jobs and row.cells.get("task") == task.name:
                 raise click.ClickException(
@@ -93,14 +116,7 @@ class Source:
                 largest = max(largest, len(job.args))
             except ArgumentsError as error:
                 if (bad := bad + 1) <= _MAX_REPORTED:
-                    echo(row.error or f"line {row.line}: {error}", err=True)
-        if bad:
-            shown = f" (the first {_MAX_REPORTED} are shown)" if bad > _MAX_REPORTED else ""
-            raise click.ClickException(f"{plural(bad, 'bad row')} of {self.total}{shown}, so nothing was enqueued")
+                    errors.append(row.error or f"{rows.unit} {row.line}: {error}")
         self.columns = dict.fromkeys(rows.columns)
         self.chunk = max(1, min(_CHUNK_ROWS, _CHUNK_SIZE // largest))
-        self.file.seek(0)
-        digest = hashlib.sha256(f"{task.name} {self.total} ".encode())
-        while block := self.file.read(1 << 20):
-            digest.update(block)
-        self.digest = digest.hexdigest()[:12]
+        return bad, errors

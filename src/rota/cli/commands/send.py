@@ -83,7 +83,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
     "--from",
     "source",
     type=click.Path(exists=True, dir_okay=False, allow_dash=True),
-    help="Enqueue a job for each row of this CSV, TSV or JSON Lines file, or of stdin for -. Needs --app.",
+    help="Enqueue a job for each row of this CSV, TSV, JSON Lines or JSON file, or of stdin for -. Needs --app.",
 )
 @read_options
 @click.option("--dry-run", is_flag=True, help="With --from: check every row, and enqueue nothing.")

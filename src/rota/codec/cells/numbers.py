@@ -20,6 +20,14 @@ _DECLARE = "pass --decimal-mark point or --decimal-mark comma"
 _ROUNDED = "is in scientific notation, in which spreadsheets drop digits: format the column as text, and export it again"
 
 
+def decimal_marks(text: str) -> tuple[str, ...]:
+    """Return the decimal marks with which this is a number, or nothing if the mark makes no difference."""
+    if "." not in text and "," not in text:
+        return ()
+    text = text.replace("\u2212", "-")
+    return tuple(mark for mark, match in _WITH_MARK.items() if (found := match(text)) and (found[2] or found[4]))
+
+
 class Numbers:
     """Reads the numbers of one file.
 

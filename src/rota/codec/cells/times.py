@@ -100,6 +100,20 @@ class Times:
         return (third, second, first) if day_first else (third, first, second)
 
 
+def date_orders(text: str) -> tuple[tuple[str, ...], str]:
+    """Return the `DATE_ORDERS` that fit a date, and the character after its first number.
+
+    No order is returned if it makes no difference, as with the year first or the name of a month.
+    """
+    found = _DATE(" ".join(text.split()))
+    if found is None or len(found[1]) > 2 or len(found[3]) != 4 or not (found[1] + found[2]).isdigit():
+        return (), ""
+    months = {"dmy": int(found[2]), "mdy": int(found[1])}
+    if months["dmy"] == months["mdy"]:
+        return (), ""
+    return tuple(order for order, month in months.items() if month <= 12), found.string[found.end(1)]
+
+
 def read_time(text: str) -> time:
     found = _TIME(" ".join(text.split()))
     if found and (found[2] or found[3]) and (not found[3] or 1 <= int(found[1]) <= 12):

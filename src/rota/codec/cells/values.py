@@ -202,6 +202,16 @@ class CellType:
         """Whether `read` returns a cell as it is."""
         return self._text
 
+    @property
+    def takes_dates(self) -> bool:
+        """Whether `read` depends on the order of day and month."""
+        return not self._text and any(_standard(each) in _DATES for each in self._members)
+
+    @property
+    def takes_numbers(self) -> bool:
+        """Whether the annotation makes `read` depend on the decimal mark."""
+        return not (self._text or self._unannotated) and any(each in (*_NUMBERS, timedelta) for each in self._members)
+
     def _fits(self, value: Any) -> bool:
         with suppress(ArgumentsError):
             self._converter.dump(value, "value")
@@ -272,6 +282,13 @@ def _rank(member: Any) -> int:
     return _PRECEDENCE.index(kind) if kind in _PRECEDENCE else len(_PRECEDENCE)
 
 
+def _standard(kind: Any) -> Any:
+    """Return `date` or `datetime` for Pydantic's variants of them, and any other type as it is."""
+    if isinstance(kind, type) and kind.__module__ == "pydantic.types":
+        return _PYDANTIC.get(kind.__name__, kind)
+    return kind
+
+
 def _reader(member: Any, spelling: Spelling, numbers: Numbers) -> Read:
     """Return a function that raises `ValueError` with the rest of a sentence about the value."""
     kind = unwrap(member)
@@ -285,7 +302,7 @@ def _reader(member: Any, spelling: Spelling, numbers: Numbers) -> Read:
         return _choice(((str(each.value), each) for each in kind), kind.__members__.items(), _json(member))
     aware = None
     if kind.__module__ == "pydantic.types":
-        aware, kind = _AWARE.get(kind.__name__), _PYDANTIC.get(kind.__name__, kind)
+        aware, kind = _AWARE.get(kind.__name__), _standard(kind)
     elif get_origin(member) is Annotated:
         aware = next((each.tz for each in member.__metadata__ if isinstance(each, msgspec.Meta)), None)
     times = Times(spelling.date_format, spelling.zone, aware)

@@ -1,0 +1,56 @@
+"""Finds the order of day and month, and the decimal mark, that a column's own rows prove."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+
+from rota.codec.cells.numbers import decimal_marks
+from rota.codec.cells.times import date_orders
+from rota.codec.values import brief
+from rota.files.options import Convention, ReadOptions
+from rota.files.row import Rows
+
+
+@dataclass
+class _Evidence:
+    """What the cells of one column show about one option."""
+
+    proofs: dict[str, str] = field(default_factory=dict)
+    """For each value of the option, the first cell that fits no other."""
+    proven: set[str] = field(default_factory=set)
+    ambiguous: set[str] = field(default_factory=set)
+    """Both sets hold the separators of dates: `15.01.2030` is no evidence for `03/02/2030`, which another hand wrote."""
+
+    def add(self, readings: tuple[str, ...], text: str, place: str, separator: str = "") -> None:
+        if len(readings) > 1:
+            self.ambiguous.add(separator)
+        elif readings:
+            self.proven.add(separator)
+            if readings[0] not in self.proofs:
+                self.proofs[readings[0]] = f"{brief(text)} in {place}"
+
+
+def find_conventions(rows: Rows, options: ReadOptions) -> tuple[Convention, ...]:
+    """Return the convention of each column that has an ambiguous value, and whose other rows all agree.
+
+    It reads every row, bad ones too, so the result holds only for a file that then has no bad row.
+    """
+    types = rows.cell_types()
+    dates = [column for column, kind in types.items() if kind.takes_dates and not options.date_format]
+    numbers = [column for column, kind in types.items() if kind.takes_numbers and not options.decimal_mark]
+    found: defaultdict[tuple[str, str], _Evidence] = defaultdict(_Evidence)
+    for row in rows:
+        place = f"{rows.unit} {row.line}"
+        # A JSON number has a point in any locale, so only strings are evidence.
+        texts = {column: cell.strip() for column, cell in row.cells.items() if isinstance(cell, str)}
+        for column in filter(texts.__contains__, dates):
+            orders, separator = date_orders(texts[column])
+            found[column, "date_format"].add(orders, texts[column], place, separator)
+        for column in filter(texts.__contains__, numbers):
+            found[column, "decimal_mark"].add(decimal_marks(texts[column]), texts[column], place)
+    return tuple(
+        Convention(column, option, *evidence.proofs.popitem())
+        for (column, option), evidence in found.items()
+        if len(evidence.proofs) == 1 and evidence.ambiguous and evidence.ambiguous <= evidence.proven
+    )
