@@ -176,3 +176,23 @@ def test_a_retry_records_its_cause_unless_it_has_a_reason(shop: Any) -> None:
 def test_the_worker_names_its_app_option() -> None:
     result = CliRunner().invoke(rota, ["worker", "tasks:app"])
     assert (result.exit_code, "--app shop.tasks:app" in result.output) == (2, True)
+
+
+def test_a_hint_does_not_hide_the_attribute_of_a_mixin() -> None:
+    class Configured:
+        conf = "mine"
+
+    class App(Rota, Configured): ...
+
+    with App("memory://") as app:
+        assert app.conf == "mine"
+
+
+def test_a_django_template_does_not_call_a_resource(shop: Any) -> None:
+    template = pytest.importorskip("django.template")
+
+    @shop.resource
+    def db() -> Iterator[None]:
+        yield
+
+    assert template.Variable("db.name").resolve({"db": db}) == db.name

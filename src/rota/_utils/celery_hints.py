@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import wraps
 from inspect import getattr_static, signature
+from itertools import dropwhile
 from typing import Any, Literal, NoReturn, TypeGuard, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -184,6 +185,7 @@ def hint_protocols(hint: str, *names: str) -> Callable[[C], C]:
     def decorate(cls: C) -> C:
         for name in names:
             setattr(cls, name, _MissingProtocol(name, hint))
+        cast(Any, cls).do_not_call_in_templates = True  # Django's templates call whatever is callable
         cast(Any, cls).__dir__ = present_names
         return cls
 
@@ -202,14 +204,18 @@ def present_names(instance: object) -> list[str]:
 
 
 class _Missing:
-    """An attribute that raises when it is read. An instance or a subclass can still define it."""
+    """An attribute that raises when it is read. An instance, a subclass or a mixin can still define it."""
 
     def __init__(self, name: str, hint: str) -> None:
         self._name = name
         self._hint = hint
         self.__doc__ = f"Not available. {self._hint}"  # `help` lists every name of a class
 
-    def __get__(self, instance: object, owner: type) -> NoReturn:
+    def __get__(self, instance: object, owner: type) -> Any:
+        defined = [vars(base)[self._name] for base in owner.__mro__ if self._name in vars(base)]
+        for found in dropwhile(lambda each: each is not self, defined):  # a mixin may come after the class with the hint
+            if not isinstance(found, _Missing):
+                return found.__get__(instance, owner) if hasattr(found, "__get__") else found
         # Without `name=None`, the traceback would add a guess such as "Did you mean: 'retry'?".
         raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}. {self._hint}", name=None)
 
