@@ -269,6 +269,11 @@ def test_a_column_that_its_rows_do_not_settle_is_refused(app: Rota, rows: str, o
     assert ("is not a date in the order mdy" if options else "is ambiguous") in errors
 
 
+def test_the_rows_that_disagree_are_named(app: Rota) -> None:
+    errors = send(app, "due\n03/02/2027\n15/01/2027\n03/28/2027\n", "bill", status=1).stderr
+    assert "'15/01/2027' in line 3 has the day first, but '03/28/2027' in line 4 has the month first" in errors
+
+
 def test_a_file_that_needs_no_convention_gets_none(app: Rota) -> None:
     assert "is read with" not in send(app, "due,price\n15/01/2027,1.000\n03/28/2027,2.5\n", "bill").stderr
     assert repr(arguments(app)) == repr([["2027-01-15", 1.0], ["2027-03-28", 2.5]])

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from rota.codec.cells.numbers import decimal_marks
 from rota.codec.cells.times import date_orders
 from rota.codec.values import brief
-from rota.files.options import Convention, ReadOptions
+from rota.files.options import MEANINGS, Convention, ReadOptions
 from rota.files.row import Rows
 
 
@@ -31,8 +31,10 @@ class _Evidence:
                 self.proofs[readings[0]] = f"{brief(text)} in {place}"
 
 
-def find_conventions(rows: Rows, options: ReadOptions) -> tuple[Convention, ...]:
+def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention, ...], list[str]]:
     """Return the convention of each column that has an ambiguous value, and whose other rows all agree.
+
+    Also returns a message for each such column whose rows disagree.
 
     It reads every row, bad ones too, so the result holds only for a file that then has no bad row.
     """
@@ -49,8 +51,13 @@ def find_conventions(rows: Rows, options: ReadOptions) -> tuple[Convention, ...]
             found[column, "date_format"].add(orders, texts[column], place, separator)
         for column in filter(texts.__contains__, numbers):
             found[column, "decimal_mark"].add(decimal_marks(texts[column]), texts[column], place)
-    return tuple(
-        Convention(column, option, *evidence.proofs.popitem())
-        for (column, option), evidence in found.items()
-        if len(evidence.proofs) == 1 and evidence.ambiguous and evidence.ambiguous <= evidence.proven
-    )
+    conventions, disagreements = [], []
+    for (column, option), evidence in found.items():
+        if not evidence.ambiguous:
+            continue
+        if len(evidence.proofs) > 1:
+            both = ", but ".join(f"{proof} has {MEANINGS[value]}" for value, proof in evidence.proofs.items())
+            disagreements.append(f"the rows of column {brief(column)} disagree: {both}")
+        elif evidence.ambiguous <= evidence.proven:
+            conventions.append(Convention(column, option, *evidence.proofs.popitem()))
+    return tuple(conventions), disagreements

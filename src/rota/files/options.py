@@ -13,7 +13,7 @@ from rota.codec.cells.values import Spelling
 from rota.codec.values import brief
 from rota.rules.times import load_zone
 
-_MEANINGS = {"dmy": "the day first", "mdy": "the month first", ".": "a decimal point", ",": "a decimal comma"}
+MEANINGS = {"dmy": "the day first", "mdy": "the month first", ".": "a decimal point", ",": "a decimal comma"}
 
 
 class Convention(Struct, frozen=True):
@@ -27,7 +27,7 @@ class Convention(Struct, frozen=True):
     """A cell that fits no other value, and where it is."""
 
     def __str__(self) -> str:
-        return f"column {brief(self.column)} is read with {_MEANINGS[self.value]}, as {self.proof} shows"
+        return f"column {brief(self.column)} is read with {MEANINGS[self.value]}, as {self.proof} shows"
 
 
 class ReadOptions(Struct, frozen=True):
