@@ -14,9 +14,12 @@ from rota.stores.redis.feature import RedisFeature
 
 class RedisBatches(RedisFeature):
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
-        own, pauses = [records.compact_id(id) for id in request.own], [request.queue, pause_name(request.task)]
-        terms = (request.queue, pauses, request.attempts, request.limit, request.max_bytes, request.spared)
-        return records.claimed_jobs(self._ready().run("claim_items", request.worker, request.group, own, *terms, now=now))
+        own = [records.compact_id(id) for id in request.own]
+        pause_names = [request.queue, pause_name(request.task)]
+        terms = (request.queue, pause_names, request.attempts, request.limit, request.max_bytes, request.spared)
+        reply = self._ready().run("claim_items", request.worker, request.group, own, *terms, now=now)
+        return records.claimed_jobs(reply)
 
     def count_items(self, group: Group, now: Micros | None = None) -> int:
-        return min(group.size, int(msgpack.decode(self._ready().run("count_items", group.id, group.wait, now=now))))
+        reply = self._ready().run("count_items", group.id, group.wait, now=now)
+        return min(group.size, int(msgpack.decode(reply)))

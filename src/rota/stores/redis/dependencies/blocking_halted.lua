@@ -3,9 +3,12 @@
 
 local SCAN_STEP = 500
 
-local page, found = call('SSCAN', HALTED, input[2], 'COUNT', SCAN_STEP), {}
-for _, id in ipairs(page[2]) do
+local cursor = input[2]
+
+local next_cursor, ids = unpack(call('SSCAN', HALTED, cursor, 'COUNT', SCAN_STEP))
+local found = {}
+for _, id in ipairs(ids) do
   local job = load(id)
   if job and job[SEQUENCE] and call('ZCARD', Links.sequence_key(job[SEQUENCE])) > 1 then found[#found + 1] = id end
 end
-return done(record(page[1], found))
+return done(record(next_cursor, found))

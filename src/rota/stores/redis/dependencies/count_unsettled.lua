@@ -7,19 +7,27 @@ local reply = {}
 
 local function report(id, job, since, links) reply[#reply + 1] = record(id, job[QUEUE], job[TASK], since, links) end
 
+-- Return how the parent of a link has ended, or nil if it has not. The link may not have that outcome yet.
+local function outcome_of(link)
+  if link[OUTCOME] then return link[OUTCOME] end
+  local parent = load(link[PARENT])
+  if not parent then return 'cancelled' end
+  if FINAL[parent[STATE]] then return parent[STATE] end
+  return nil
+end
+
 local work = call('ZRANGE', LINK_WORK, offset, offset + limit - 1, 'WITHSCORES')
 for at = 1, #work, 2 do
-  local kind, id, field, since = work[at]:sub(1, 1), work[at]:sub(2, 33), work[at]:sub(34), tonumber(work[at + 1])
+  local member, since = work[at], tonumber(work[at + 1])
+  local kind, id, field = member:sub(1, 1), member:sub(2, 33), member:sub(34)
   local job = kind ~= ABANDON and load(id)
   local link = job and Links.is_waiting(job) and Links.load(id, field)
   if link then
-    local outcome, not_before = link[OUTCOME], job[NOT_BEFORE] or 0
-    if not outcome then
-      local parent = load(link[PARENT])
-      outcome = not parent and 'cancelled' or FINAL[parent[STATE]] and parent[STATE]
-    end
+    local outcome = outcome_of(link)
+    local not_before = job[NOT_BEFORE] or 0
     local behind = job[SEQUENCE] and (call('ZRANK', Links.sequence_key(job[SEQUENCE]), id) or 0) > 0
-    if outcome and (kind == RETRY_CHILD or (link[STRICT] and outcome ~= 'succeeded')) then
+    local cancels = link[STRICT] and outcome ~= 'succeeded'
+    if outcome and (kind == RETRY_CHILD or cancels) then
       report(id, job, since, 1)
     elseif outcome and not_before <= now and not behind then
       report(id, job, math.max(since, not_before), job[WAITS])
@@ -27,9 +35,11 @@ for at = 1, #work, 2 do
   end
 end
 
-local expired = Links.is_anything_awaited() and call('ZRANGEBYSCORE', EXPIRING, '-inf', now, 'LIMIT', offset, limit) or {}
+local expired = {}
+if Links.is_anything_awaited() then expired = call('ZRANGEBYSCORE', EXPIRING, '-inf', now, 'LIMIT', offset, limit) end
 for _, id in ipairs(expired) do
   local job = call('HEXISTS', AWAITED, id) == 1 and load(id)
   if job and job[STATE] == 'scheduled' and job[DUE] > now then report(id, job, job[EXPIRES], 1) end
 end
-return done(array(2) .. pack(#work == 2 * limit or #expired == limit) .. list(reply))
+local has_more = #work == 2 * limit or #expired == limit
+return done(array(2) .. pack(has_more) .. list(reply))

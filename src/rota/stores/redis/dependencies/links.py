@@ -34,24 +34,24 @@ _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None
 def links(
     client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None, read: ReadLinks | None = None
 ) -> list[Link]:
+    """`ExtendedStore.links`. `read` replaces `read_links`."""
     read = read or read_links
-    if (
-        limit == 1
-        and after is not None
-        and after[0] == name
-        and after[1] >= 0
-        and split_name(after[0])[1] not in (STREAM, INBOX)
-    ):
-        # The read of a chain or a signal, in one round trip. Only streams and inboxes have gaps.
-        return list(read(client, job, [(after[0], after[1] + 1)]))
+    if limit == 1 and after is not None:
+        after_name, after_n = after
+        if after_name == name and after_n >= 0 and split_name(after_name)[1] not in (STREAM, INBOX):
+            # The read of a chain or a signal, in one round trip. Only streams and inboxes have gaps.
+            return list(read(client, job, [(after_name, after_n + 1)]))
     [counters] = read_counters(client, [job])
-    places = link_places(counters, sorted(counters if name is None else counters.keys() & {name}), after)
+    names = counters.keys() if name is None else counters.keys() & {name}
+    places = link_places(counters, sorted(names), after)
     return list(islice(read(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
 
 
 def steps(client: Client, job: str, read: ReadLinks | None = None) -> list[Link]:
+    """`ExtendedStore.steps`. `read` replaces `read_links`."""
+    read = read or read_links
     [counters] = read_counters(client, [job])
-    return list((read or read_links)(client, job, [(name, 0) for name in _step_names(counters)]))
+    return list(read(client, job, [(name, 0) for name in _step_names(counters)]))
 
 
 def encode_known(known: Sequence[Link]) -> list[tuple[object, ...]]:
@@ -73,6 +73,7 @@ def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     """Return all links of a job in the order of `ExportedJob.links`."""
     [counters] = read_counters(client, [job])
     if any(split_name(name)[1] == POSTED for name in counters):
+        # The ids of messages share one counter, so their names must be read from the links themselves.
         fields = client.send(b"HKEYS", client.key(f"links:{compact_id(job)}"))
         assert isinstance(fields, list)
         names = (field.decode().rpartition("\0")[0] for field in fields)
@@ -90,15 +91,12 @@ def ticket(client: Client, job: str, sequence: str) -> int | None:
 def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
     """Return [name, n, link, uncounted] for each link of an imported job."""
     ended = {(link.name, link.n) for link in uncounted(exported)}
-    return [
-        (
-            link.name,
-            link.n,
-            (link.parent and compact_id(link.parent), link.strict, link.output, link.outcome, link.result, _last_field(link)),
-            (link.name, link.n) in ended,
-        )
-        for link in exported.links
-    ]
+    encoded: list[tuple[object, ...]] = []
+    for link in exported.links:
+        parent = link.parent and compact_id(link.parent)
+        stored = (parent, link.strict, link.output, link.outcome, link.result, _last_field(link))
+        encoded.append((link.name, link.n, stored, (link.name, link.n) in ended))
+    return encoded
 
 
 def kept_outcomes(client: Client, parents: Sequence[str]) -> tuple[KeptOutcome, ...]:
@@ -111,6 +109,7 @@ def kept_outcomes(client: Client, parents: Sequence[str]) -> tuple[KeptOutcome, 
 
 
 def read_counters(client: Client, ids: Sequence[str]) -> Iterator[Counters]:
+    """Yield the link counters of each of these jobs, in order."""
     for batch in batched(ids):
         for flat in _counters(client.run("link_counts", [compact_id(id) for id in batch])):
             counters: Counters = defaultdict(dict)
@@ -121,20 +120,32 @@ def read_counters(client: Client, ids: Sequence[str]) -> Iterator[Counters]:
 
 
 def _step_names(counters: Counters) -> list[str]:
-    return sorted((name for name, each in counters.items() if "order" in each), key=lambda name: counters[name]["order"])
+    """Return the names of a job's steps, in the order in which they were saved."""
+    names = [name for name, each in counters.items() if "order" in each]
+    return sorted(names, key=lambda name: counters[name]["order"])
 
 
 def link_places(counters: Counters, names: Iterable[str], after: tuple[str, int] | None) -> Iterator[tuple[str, int]]:
     """Yield the name and number of each link that may exist. Link 0 and deleted items can be missing."""
     for name in names:
-        if after is None or name >= after[0]:
-            first = after[1] + 1 if after is not None and name == after[0] else 0
-            yield from ((name, n) for n in range(max(first, counters[name].get("first", 0)), counters[name].get("last", 0) + 1))
+        start = 0
+        if after is not None:
+            after_name, after_n = after
+            if name < after_name:
+                continue
+            if name == after_name:
+                start = after_n + 1
+        first = max(start, counters[name].get("first", 0))
+        last = counters[name].get("last", 0)
+        for n in range(first, last + 1):
+            yield name, n
 
 
 def reason_and_arrival(parent: str | None, last: str | None) -> tuple[str | None, Micros | None]:
     """Read the last field of a stored link; see `Links.arrival` in `prelude/links.lua`."""
-    return (None, int(last)) if parent is None and last is not None and last.isdecimal() else (last, None)
+    if parent is None and last is not None and last.isdecimal():
+        return None, int(last)
+    return last, None
 
 
 def _last_field(link: Link) -> str | None:
@@ -142,15 +153,21 @@ def _last_field(link: Link) -> str | None:
 
 
 def read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = MAX_PER_SCRIPT) -> Iterator[Link]:
+    """Yield the links with these names and numbers that exist, reading `step` at a time."""
     key = client.key(f"links:{compact_id(job)}")
     for batch in batched(places, step):
         found = client.send(b"HMGET", key, *(f"{name}\0{n}".encode() for name, n in batch))
         assert isinstance(found, list)
         for (name, n), packed in zip(batch, found, strict=True):
-            if packed is not None:
-                parent, strict, output, outcome, result, last = known(msgpack.decode(packed), _Link)
-                reason, arrival = reason_and_arrival(parent, last)
-                if isinstance(result, tuple):
-                    shared = client.send(b"HGET", client.key(f"kept:{parent}"), result[0].encode())
-                    result, reason = (shared.decode(), None) if isinstance(shared, bytes) else (None, "its result was deleted")
-                yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason, arrival)
+            if packed is None:
+                continue
+            parent, strict, output, outcome, result, last = known(msgpack.decode(packed), _Link)
+            reason, arrival = reason_and_arrival(parent, last)
+            if isinstance(result, tuple):  # a shared result, which the link names by its digest
+                digest = result[0]
+                shared = client.send(b"HGET", client.key(f"kept:{parent}"), digest.encode())
+                if isinstance(shared, bytes):
+                    result, reason = shared.decode(), None
+                else:
+                    result, reason = None, "its result was deleted"
+            yield Link(job, name, n, parent and canonical_id(parent), strict, output, outcome, result, reason, arrival)

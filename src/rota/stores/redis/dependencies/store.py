@@ -44,23 +44,30 @@ class RedisDependencies(RedisFeature):
         found = {}
         for id, counters in zip(ids, read_counters(client, ids), strict=True):
             chosen = [counts for each, counts in counters.items() if name in (None, each)]
-            total, succeeded, failed = (sum(each.get(kind, 0) for each in chosen) for kind in ("total", "succeeded", "failed"))
+            total = sum(counts.get("total", 0) for counts in chosen)
+            succeeded = sum(counts.get("succeeded", 0) for counts in chosen)
+            failed = sum(counts.get("failed", 0) for counts in chosen)
             if total:
                 found[id] = Waiting(total, succeeded, failed, total - succeeded - failed)
         return found
 
     def blocking_halted(self, limit: int) -> list[str]:
-        client, cursor, ids = self._ready(), None, set[str]()
-        while cursor != "0":
-            cursor, found = msgpack.decode(client.run("blocking_halted", cursor or "0"), type=tuple[str, list[str]])
+        client = self._ready()
+        ids: set[str] = set()
+        cursor = "0"
+        while True:
+            cursor, found = msgpack.decode(client.run("blocking_halted", cursor), type=tuple[str, list[str]])
             ids.update(found)
-        return [canonical_id(id) for id in sorted(ids)[:limit]]
+            if cursor == "0":
+                return [canonical_id(id) for id in sorted(ids)[:limit]]
 
     def halted_job(self, sequence: str) -> JobRow | None:
-        return next((row for row in self.get(workflows.first_in_sequence(self._ready(), sequence)) if row.halted), None)
+        first = workflows.first_in_sequence(self._ready(), sequence)
+        return next((row for row in self.get(first) if row.halted), None)
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
-        return next(iter(workflows.kept_outcomes(self._ready(), [parent])), None)
+        kept = workflows.kept_outcomes(self._ready(), [parent])
+        return kept[0] if kept else None
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return self._select("followed", ids)
@@ -76,6 +83,7 @@ class RedisDependencies(RedisFeature):
                 work[id, queue, task].append((links, since))
         groups: defaultdict[tuple[str, str], list[Micros]] = defaultdict(list)
         for (_, queue, task), items in work.items():
-            if len(items) >= min(links for links, _ in items):
+            links_needed = min(links for links, _ in items)  # the job moves on once this many of its links are settled
+            if len(items) >= links_needed:
                 groups[queue, task].append(max(since for _, since in items))
         return [Count(queue, task, State.SCHEDULED, len(times), min(times)) for (queue, task), times in groups.items()]

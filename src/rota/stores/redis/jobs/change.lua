@@ -24,7 +24,7 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
   local before = job and job[STATE] or nil
-  if allowed[before or ''] then
+  if before and allowed[before] then
     transitions[transition](id, job)
     job = load(id)
   end

@@ -2,12 +2,14 @@
 -- Store the declared defaults of tasks: [now, tasks, version]. A task is [name, queue, priority, max attempts, expires, at most
 -- once, retention, call defaults]. `version` is the layout that they need, if any.
 
-if input[3] then require_version(input[3]) end
+local tasks, version = unpack(input, 2, 3)
+
+if version then require_version(version) end
 local key = tasks_key()
-for _, task in ipairs(input[2]) do
+for _, task in ipairs(tasks) do
   local name, queue, priority, max_attempts, expires, at_most_once, retention, calls = unpack(task, 1, 8)
   local found = call('HGET', key, name)
-  local defaults = found and cmsgpack.unpack(found) or {}
+  local defaults = found and cmsgpack.unpack(found) or {} -- keeps the values that a later release has added
   defaults[1], defaults[2], defaults[3] = queue, priority, max_attempts
   call('HSET', key, name, whole_record(defaults, 3))
   if expires then call('HSET', TASK_EXPIRY, name, pack(expires)) else call('HDEL', TASK_EXPIRY, name) end

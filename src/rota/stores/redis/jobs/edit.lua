@@ -9,12 +9,15 @@ for _, state in ipairs(only or {'scheduled', 'queued', 'held'}) do allowed[state
 
 -- A held job is requeued so that admission sees its new values. A job that becomes scheduled loses its partition.
 local function edit(id, job)
-  local due, waiting = run_at or delay and now + delay, Links.is_waiting(job)
+  local due = run_at
+  if not due and delay then due = now + delay end
+  local waiting = Links.is_waiting(job)
   if due then job[NOT_BEFORE] = nil end
-  if due and due > now then due = due + Batches.wait_of(id, job) end -- the time is an item's own
+  if due and due > now then due = due + Batches.wait_of(id, job) end -- an item waits for its batch after the given time
   unindex_job(id, job)
-  job[PRIORITY], job[QUEUE], job[DUE] = priority or job[PRIORITY], queue or job[QUEUE], due or job[DUE]
-  if due then job[EXACT] = exact end
+  if priority then job[PRIORITY] = priority end
+  if queue then job[QUEUE] = queue end
+  if due then job[DUE], job[EXACT] = due, exact end
   if due and waiting then
     Links.make_waiting(job)
   elseif due and due > now then
@@ -31,7 +34,7 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
   local before = job and job[STATE] or nil
-  if allowed[before or ''] and before ~= 'running' and not FINAL[before] then edit(id, job) end
+  if before and allowed[before] and before ~= 'running' and not FINAL[before] then edit(id, job) end
   reply[#reply + 1] = record(before, job and job[STATE] or nil)
 end
 return done(list(reply))

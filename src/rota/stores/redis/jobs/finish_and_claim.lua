@@ -16,57 +16,70 @@ local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, 
 local END_REASON, END_RESULT, END_KIND, END_MESSAGE, END_TRACE = 9, 10, 11, 12, 13
 local END_KEEPS_START, END_LISTENS, END_CONTINUATION, END_CAUSE, END_CHARGES, END_SLACK = 14, 15, 16, 17, 18, 19
 local COOLDOWN_DURATION, CHARGE_UNITS, CHARGE_SPAN = 3, 3, 4
+local PLAIN_ONLY_NAMES, PLAIN_ONLY_TASKS, PLAIN_ONLY_BY_KEY = 1, 2, 3
 
-local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip, offer = unpack(input, 2, 12)
+local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused = unpack(input, 2, 9)
+local handover, skip, offer, plain_only = unpack(input, 10, 13)
 if skip_paused then queues = unpaused(queues) end
 local running = running_key(worker)
 local stale, claimed = {}, {}
-local awaited_successes = {} -- [id, result] of the plain jobs that links wait for
+local awaited_successes = {} -- the `id` and `result` of the plain jobs that links wait for
 if not offer then
   call('HDEL', OFFERS, worker)
 elseif offer ~= true then
   make_offer(worker, unpack(offer, 1, 4))
 end
 
--- Return a plain job with permits cut off after its claim number, and the suffix for its finished form without permits.
+-- Split the permits off a running plain job. Returns the job up to its claim number, and the packed WORKER, CLAIMED and FINISHED
+-- to append to that. `released` counts the jobs by their tail, which jobs that were claimed together share.
 local function strip_permits(packed, released, ended_at)
   local high, low = packed:byte(-2, -1)
-  local tail = packed:sub(-high * 256 - low)
+  local tail_length = high * 256 + low
+  local tail = packed:sub(-tail_length)
   local entry = released[tail]
   if not entry then
     local worker, claimed, _, _, _, permits = cmsgpack.unpack(tail)
-    entry = {claim = -#tail - 1, ended = pack(worker, claimed) .. ended_at, permits = permits, total = 0}
+    entry = {claim_end = -#tail - 1, ended = pack(worker, claimed) .. ended_at, permits = permits, total = 0}
     released[tail] = entry
   end
   entry.total = entry.total + 1
-  return packed:sub(1, entry.claim), entry.ended
+  return packed:sub(1, entry.claim_end), entry.ended
 end
 
--- Nothing is buffered yet, so this writes directly, which is cheaper.
+-- Record the successes of plain jobs by appending to their packed form, and move all other successes to `ends`. Nothing is
+-- buffered yet, so this writes directly, which is cheaper.
 local function finish_plain()
   local ids, claims, tooks, results = unpack(succeeded)
-  local score, job_prefix, ended_at, moved, released = string.format('%.0f', now), job_key(''), pack(now), {}, {}
+  local score = string.format('%.0f', now)
+  local job_prefix = job_key('')
+  local ended_at = pack(now)
+  local moved = {} -- the number of finished jobs, by packed task and queue
+  local released = {} -- see `strip_permits`
   for first = 1, #ids, UNPACK_BATCH do
     local last = math.min(first + UNPACK_BATCH - 1, #ids)
     local awaited = Links.is_anything_awaited() and call('HMGET', AWAITED, unpack(ids, first, last))
-    local found, finished, jobs, scored, total = call('HMGET', running, unpack(ids, first, last)), {}, {}, {}, 0
+    local found = call('HMGET', running, unpack(ids, first, last))
+    local finished, jobs, scored = {}, {}, {} -- the arguments of HDEL, MSET and ZADD
+    local total = 0
     for number = first, last do
       local offset = number - first + 1
       local id, claim, result, packed = ids[number], claims[number], results[number], found[offset]
       local head, claims_before
       if packed and not job_cache[id] then head, claims_before = plain_header(packed) end
       if head and claims_before + 1 == claim and not (result and #result > MAX_INLINE) then
-        local ended, mark, zero = ended_at, packed:byte(-9, -8)
+        local ended = ended_at
+        local mark, zero = packed:byte(-9, -8)
         if mark == 0xd3 and zero == 0 then -- the start of PERMITS_MARK
           packed, ended = strip_permits(packed, released, ended_at)
         end
         packed = packed .. ended .. pack(tooks[number], result)
-        job_cache[id], total = packed, total + 1
+        job_cache[id] = packed
+        total = total + 1
         finished[total] = id
-        jobs[2 * total - 1], scored[2 * total - 1] = job_prefix .. id, score
-        jobs[2 * total], scored[2 * total] = packed, id
+        jobs[2 * total - 1], jobs[2 * total] = job_prefix .. id, packed
+        scored[2 * total - 1], scored[2 * total] = score, id
         moved[head] = (moved[head] or 0) + 1
-        if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id, result} end
+        if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id = id, result = result} end
       else
         ends[#ends + 1] = {
           [END_ID] = id, [END_CLAIM] = claim, [END_OUTCOME] = 'succeeded', [END_TOOK] = tooks[number], [END_KEEP] = true,
@@ -96,10 +109,36 @@ caller_promotes = true
 
 local unread = {} -- what `Unread.take` has returned
 
-local function finish(id, job, ended)
+-- The functions that record the completions in `ends`.
+local Ends = {}
+
+-- Requeue a job whose attempt has ended without finishing it.
+function Ends.requeue(id, job, ended)
+  local outcome, listens, slack = ended[END_OUTCOME], ended[END_LISTENS], ended[END_SLACK]
+  job[EXCUSED] = job[EXCUSED] + ended[END_EXCUSE]
+  if ended[END_CAUSE] and outcome == 'again' then job[SPARED] = (job[SPARED] or 0) + 1 end
+  job[LOOKS] = ended[END_LOOKS] > 0 and ended[END_LOOKS] or nil
+  if outcome ~= 'released' or ended[END_TOOK] > 0 then job[EXPIRES] = nil end -- it has started
+  if not ended[END_KEEPS_START] then job[AT_MOST_ONCE] = nil end
+  local wait = ended[END_WAIT]
+  if listens and job[WOKEN] then wait = 0 end -- what it listens for came while it was running
+  if job[BATCH] then job[NOT_BEFORE] = slack and now + wait end
+  if slack then wait = wait + slack end
+  requeue(id, job, ended[END_REASON], wait, listens)
+end
+
+-- Apply one entry of `ends` to its running job: delete, finish or requeue the job.
+function Ends.finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
-  local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not (job[HALT] and outcome == 'failed')
-  if Unread.is_possible(job) and (is_dropped and not job[CANCELLING] or not is_dropped and outcome == 'succeeded') then
+  local halts_sequence = job[HALT] and outcome == 'failed'
+  local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not halts_sequence
+  local passes_on_messages
+  if is_dropped then
+    passes_on_messages = not job[CANCELLING]
+  else
+    passes_on_messages = outcome == 'succeeded'
+  end
+  if Unread.is_possible(job) and passes_on_messages then
     unread[#unread + 1] = Unread.take(id)
   end
   if is_dropped then
@@ -117,18 +156,23 @@ local function finish(id, job, ended)
   elseif job[CANCELLING] then
     finish_job(id, job, 'cancelled', 'cancelled while running', took)
   else
-    job[EXCUSED] = job[EXCUSED] + ended[END_EXCUSE]
-    if ended[END_CAUSE] and outcome == 'again' then job[SPARED] = (job[SPARED] or 0) + 1 end
-    job[LOOKS] = ended[END_LOOKS] > 0 and ended[END_LOOKS] or nil
-    if outcome ~= 'released' or took > 0 then job[EXPIRES] = nil end -- it has started
-    if not ended[END_KEEPS_START] then job[AT_MOST_ONCE] = nil end
-    local wait, slack = ended[END_LISTENS] and job[WOKEN] and 0 or ended[END_WAIT], ended[END_SLACK]
-    if job[BATCH] then job[NOT_BEFORE] = slack and now + wait end
-    requeue(id, job, reason, slack and wait + slack or wait, ended[END_LISTENS])
+    Ends.requeue(id, job, ended)
   end
 end
 
-local function finish_rest()
+-- Add a charge's units to those that its partition has used, if the partition is still stored.
+function Ends.charge(charge)
+  local partition = Partitions.name(charge)
+  local used, keep = unpack(call('HMGET', partition_key(partition), 'used', 'keep'))
+  if not keep then return end
+  keep = keep + charge[CHARGE_SPAN]
+  used = math.max(0, (used or 1) + charge[CHARGE_UNITS])
+  Partitions.retain(partition, keep, 'used', used, 'keep', keep)
+  Partitions.request_recheck(partition)
+end
+
+-- Record the completions in `ends`. One whose claim the worker no longer holds is stale.
+function Ends.record_all()
   local ids = {}
   for number, ended in ipairs(ends) do ids[number] = ended[END_ID] end
   fetch(ids)
@@ -136,16 +180,8 @@ local function finish_rest()
     local id, claim = ended[END_ID], ended[END_CLAIM]
     local job = load(id)
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
-      finish(id, job, ended)
-      for _, charge in ipairs(ended[END_CHARGES] or {}) do
-        local partition = Partitions.name(charge)
-        local used, keep = unpack(call('HMGET', partition_key(partition), 'used', 'keep'))
-        if keep then
-          keep = keep + charge[CHARGE_SPAN]
-          Partitions.retain(partition, keep, 'used', math.max(0, (used or 1) + charge[CHARGE_UNITS]), 'keep', keep)
-          Partitions.request_recheck(partition)
-        end
-      end
+      Ends.finish(id, job, ended)
+      for _, charge in ipairs(ended[END_CHARGES] or {}) do Ends.charge(charge) end
     else
       if not job then drop_missing_running(worker, id) end
       stale[#stale + 1] = id
@@ -156,7 +192,9 @@ end
 -- Claim these jobs, which the caller removes from their waitlists, and return how many fit `max_bytes`. Only arguments above
 -- MAX_INLINE count, so plain jobs cost nothing extra.
 local function claim(ids)
-  local moved, template, fitting = {}, claim_template(worker), #ids
+  local moved = {} -- the number of claimed plain jobs, by packed task and queue
+  local template = claim_template(worker)
+  local fitting = #ids
   fetch(ids)
   for number, id in ipairs(ids) do
     local packed = job_cache[id]
@@ -167,8 +205,9 @@ local function claim(ids)
       moved[head] = (moved[head] or 0) + 1
     elseif packed then
       local job = load(id)
-      claimed[#claimed + 1] = claim_job(worker, id, job, template)
-      if job[ARGS] == true then bytes_left = bytes_left - #claimed[#claimed] end
+      local reply = claim_job(worker, id, job, template)
+      claimed[#claimed + 1] = reply
+      if job[ARGS] == true then bytes_left = bytes_left - #reply end
       if bytes_left <= 0 then
         fitting = number
         break
@@ -181,15 +220,17 @@ local function claim(ids)
   return fitting
 end
 
-local plain_only, needs_admit = input[13], false
-
 -- Return whether one of these jobs, from the waitlists `taken`, has a limit or was held, or keys take turns in its band.
 local function any_needs_admit(ids, taken)
-  for key in pairs(plain_only[3] and taken or {}) do
-    if call('EXISTS', Turns.key(key:sub(#base + 2))) == 1 then return true end
+  if plain_only[PLAIN_ONLY_BY_KEY] then
+    for key in pairs(taken) do
+      local band = key:sub(#base + 2)
+      if call('EXISTS', Turns.key(band)) == 1 then return true end
+    end
   end
-  local limited, checked = {}, {}
-  for _, task in ipairs(plain_only[2]) do limited[task] = true end
+  local limited = {}
+  for _, task in ipairs(plain_only[PLAIN_ONLY_TASKS]) do limited[task] = true end
+  local checked = {} -- plain jobs with the same task and queue need only one check
   fetch(ids)
   for _, id in ipairs(ids) do
     local packed = job_cache[id]
@@ -205,12 +246,15 @@ end
 
 -- Admit no job to a partition for this duration.
 local function start_cooldown(partition, duration)
-  Partitions.retain(partition, now + duration, 'closed', math.max(now + duration, Partitions.read(partition).closed or 0))
+  local ends_at = now + duration
+  local closed_until = math.max(ends_at, Partitions.read(partition).closed or 0)
+  Partitions.retain(partition, ends_at, 'closed', closed_until)
 end
 
-for _, each in ipairs(awaited_successes) do Links.end_all(each[1], 'succeeded', each[2]) end
-if #ends > 0 then finish_rest() end
+for _, success in ipairs(awaited_successes) do Links.end_all(success.id, 'succeeded', success.result) end
+if #ends > 0 then Ends.record_all() end
 
+-- Start the cooldowns, claim jobs, and end the script.
 local function claim_and_reply()
   local followers = #succeeded_links > 0 and Settle.count_succeeded_links()
   for _, each in ipairs(cooldowns) do start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
@@ -219,10 +263,11 @@ local function claim_and_reply()
     local passed, permits = Handover.run(worker, queues, limit, handover)
     return done(array(4) .. pack(stale, has_link_work) .. list(passed) .. pack(permits))
   end
+  local needs_admit = false
   if plain_only then
     flush()
     Partitions.flush()
-    needs_admit = #Limits.due_partitions(plain_only[1], worker, 1) > 0
+    needs_admit = #Limits.due_partitions(plain_only[PLAIN_ONLY_NAMES], worker, 1) > 0
   end
   if limit > 0 and not needs_admit and call('HEXISTS', WORKERS, worker) == 1 then
     repeat
@@ -230,25 +275,28 @@ local function claim_and_reply()
       local ids, taken, keys
       if skip then
         ids, keys = Skipping.peek(worker, queues, wanted, skip)
-        for number = 1, claim(ids) do call('ZREM', keys[number], ids[number]) end
+        local fitting = claim(ids)
+        for number = 1, fitting do call('ZREM', keys[number], ids[number]) end
       else
         ids, taken = peek_waitlists('queued', queues, wanted)
         needs_admit = plain_only and any_needs_admit(ids, taken)
         if needs_admit then break end
         local fitting = claim(ids)
         if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
-        for key, first in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, first - 1) end
+        for key, total in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, total - 1) end
       end
     until #ids < wanted or #claimed == limit or bytes_left <= 0
   end
-  for number = 1, followers and #followers or 0 do
-    if load(followers[number])[STATE] == 'queued' then notify() end
+  if followers then -- other workers are woken only for the followers that this one has not claimed
+    for _, id in ipairs(followers) do
+      if load(id)[STATE] == 'queued' then notify() end
+    end
   end
   if skip and Skipping.unfinished then
     return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. pack({}, false, 0))
   end
   if plain_only then
-    local status = pack({}, needs_admit, Limits.until_available(plain_only[1]) or nil)
+    local status = pack({}, needs_admit, Limits.until_available(plain_only[PLAIN_ONLY_NAMES]) or nil)
     return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. status)
   end
   return done(array(3) .. pack(stale, has_link_work) .. list(claimed))

@@ -1,7 +1,7 @@
 -- flags: allocates-memory
--- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged, and one whose unique key is held
--- is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run only checks for
--- that.
+-- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged, and one whose
+-- unique key is held is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run
+-- only checks for that.
 --
 -- Each of `jobs` is from `records.encode_job`. `batches` has plain jobs grouped by their common fields, as [task,
 -- queue, priority, run_at, delay, ids, lengths], with no repeated id. ARGV[2] is the concatenation of their headers (the packed
@@ -10,7 +10,8 @@
 
 local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
 
-local heads, head_at = ARGV[2], 1
+local heads = ARGV[2]
+local head_at = 1 -- where the header of the next plain job to add begins
 
 -- Return the first id that belongs to a different job. Reads all ids, so `job_cache` is complete afterwards.
 local function collision()
@@ -34,22 +35,34 @@ local function collision()
   end
 end
 
+-- Return the script's reply for the first parent that is neither stored nor earlier in `jobs`, if there is one. A job that is
+-- already stored, or whose lasting key is held, will not be added and needs no parents.
 local function unknown_parent()
   local earlier = {}
   for number, new in ipairs(jobs) do
-    for n, link in ipairs(not job_cache[new[NEW_ID]] and new[NEW_AFTER] or {}) do
-      if not (earlier[link[PARENT]] or load(link[PARENT]) or lasting_holder(new)) then return {-1, number - 1, n - 1} end
+    if new[NEW_AFTER] and not job_cache[new[NEW_ID]] then
+      for n, link in ipairs(new[NEW_AFTER]) do
+        local is_known = earlier[link[PARENT]] or load(link[PARENT])
+        if not is_known and not lasting_holder(new) then return {-1, number - 1, n - 1} end
+      end
     end
     earlier[new[NEW_ID]] = true
   end
 end
 
+-- Add the jobs of one entry of `batches`, except those that are already stored.
 local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   local due = run_at or now + delay
   local state = due > now and 'scheduled' or 'queued'
   local tail = pack(now, state, due)
-  local key = state == 'queued' and waitlist_key('queued', queue, priority) or SCHEDULED
-  local added, band = 0, state == 'queued' and 'queued:' .. priority .. ':' .. queue
+  local key, band
+  if state == 'queued' then
+    key = waitlist_key('queued', queue, priority)
+    band = 'queued:' .. priority .. ':' .. queue
+  else
+    key = SCHEDULED
+  end
+  local added = 0
   for number, id in ipairs(ids) do
     local head = heads:sub(head_at, head_at + lengths[number] - 1)
     head_at = head_at + lengths[number]
@@ -65,19 +78,22 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then notify() end
 end
 
-local REQUEST = 21
-local requests, changed = {}, {}
+local NEW_REQUEST = 21
+local requests, changed = {}, {} -- by key, as `Lasting.request` returns them: all that were read, and those to store
 
--- Like `add_one`, for a call of a request. A request may span several scripts of one transaction.
+-- Like `add_one`, for a call of a request. A request may span several scripts of one transaction. If the request is a repeat,
+-- nothing is added, and the result is the job that the original request has at this position, or else its last job.
 local function add_call(new)
-  local key, digest, first, position, span = unpack(new[REQUEST])
+  local key, digest, first, position, span = unpack(new[NEW_REQUEST])
   if not requests[key] then
     local member = Lasting.find('', key)
     requests[key] = member and Lasting.request(member) or {'', key, first, now, now + span, digest, {}}
   end
-  local ids = requests[key][7]
-  if requests[key][3] == first and position == #ids then
-    ids[position + 1], changed[key] = add_one(new) or new[NEW_ID], requests[key]
+  local request = requests[key]
+  local ids = request[REQUEST_JOBS]
+  if request[REQUEST_ID] == first and position == #ids then
+    ids[position + 1] = add_one(new) or new[NEW_ID]
+    changed[key] = request
   end
   local id = ids[position + 1] or ids[#ids]
   return id ~= new[NEW_ID] and id
@@ -90,10 +106,15 @@ if unknown then return done(pack(unknown)) end
 for _, each in ipairs(batches) do add_plain(unpack(each, 1, 7)) end
 local holders = {}
 for number, new in ipairs(jobs) do
-  local taken = (new[REQUEST] and add_call or add_one)(new)
-  if taken then
+  local holder
+  if new[NEW_REQUEST] then
+    holder = add_call(new)
+  else
+    holder = add_one(new)
+  end
+  if holder then
     table.insert(holders, number - 1)
-    table.insert(holders, taken)
+    table.insert(holders, holder)
   end
 end
 for _, request in pairs(changed) do Lasting.put(unpack(request)) end

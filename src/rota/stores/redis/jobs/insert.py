@@ -43,7 +43,7 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
     heads, single, groups = records.encode_jobs(first)
     reply = client.run("insert", single, groups, now=now, packed=heads)
     match msgpack.decode(reply):
-        case [-1, int(number), int(link)]:
+        case [-1, int(number), int(link)]:  # the indexes of a job and of its unknown parent
             raise unknown_parent(first[number].id, first[number].after[link].parent)
     return _results([job.id for job in first], reply)
 
@@ -57,7 +57,7 @@ def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
 
 
 def _insert_item(client: Client, job: NewJob, now: Micros | None) -> bool:
-    """The same for an item of a batch."""
+    """Add an item of a batch by its own script. Return false if it is not otherwise plain, is due, or its id is taken."""
     if (group := records.plain_item_group(job)) is None:
         return False
     values = (records.compact_id(job.id), job.task, job.queue, job.run_at, job.delay, job.context, *astuple(group))
@@ -65,7 +65,7 @@ def _insert_item(client: Client, job: NewJob, now: Micros | None) -> bool:
 
 
 def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros | None) -> list[Inserted]:
-    """All chunks or none. Redis cannot roll back, so the ids of all chunks are checked before the first is sent."""
+    """Insert all chunks or none. Redis cannot roll back, so the ids of all chunks are checked before the first is sent."""
     from tempfile import SpooledTemporaryFile  # slow to import and rarely needed
 
     ids: list[list[str]] = []
@@ -80,9 +80,12 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
             ids.append([job.id for job in chunk])
             heads, single, groups = records.encode_jobs(chunk)
             if _any_taken(client, ids[-1]):
-                _check(client.run("insert", single, groups, True, now=now, packed=heads))
+                dry_run = True
+                _check(client.run("insert", single, groups, dry_run, now=now, packed=heads))
+            dry_run, parents_checked = False, True
             try:
-                sizes.append(spool.write(client.encode_call("insert", single, groups, False, True, now=now, packed=heads)))
+                call = client.encode_call("insert", single, groups, dry_run, parents_checked, now=now, packed=heads)
+                sizes.append(spool.write(call))
             except OSError as error:
                 raise StoreError(
                     f"a large batch of jobs cannot be buffered in a temporary file ({error}), so nothing was enqueued: set "
@@ -102,12 +105,15 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
 def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str], now: Micros | None) -> None:
     """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert."""
     earlier: set[str] = set()
-    outside: dict[str, str] = {}
+    outside: dict[str, str] = {}  # the parents that must be stored already, each with one of its followers
     lasting = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]
     duplicates = keys.held(client, lasting, now) if lasting else ()
     for job in chunk:
-        after = () if job.key_for and (job.task, job.key) in duplicates else job.after
-        outside.update((link.parent, job.id) for link in after if link.parent not in earlier and link.parent not in seen)
+        is_duplicate = job.key_for and (job.task, job.key) in duplicates  # it will not be added, and needs no parents
+        if not is_duplicate:
+            for link in job.after:
+                if link.parent not in earlier and link.parent not in seen:
+                    outside[link.parent] = job.id
         earlier.add(job.id)
     prefix = client.key("job:")
     for batch in batched(outside):

@@ -10,19 +10,23 @@
 
 local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
+local header, on_cluster = ARGV[2], ARGV[3]
 local key = base .. ':queued:' .. priority .. ':' .. queue
 local fair_set = base .. ':turns:queued:' .. priority .. ':' .. queue
 
--- One command tests four keys, because EXISTS counts a repeated key each time. The last two are rare, and so are tested again.
+-- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist adds 1 to the sum, the idle workers 2,
+-- and the lock and the fair set 4 each. Those two are rare, and share a weight: the lock is then read to tell them apart.
 local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK,
   fair_set, fair_set, fair_set, fair_set)
-local others_wait, any_idle = found % 2 == 1, found % 4 >= 2
-local locked = found >= 4 and call('HGET', TRANSFER_LOCK, 'words')
+local others_wait = found % 2 == 1
+local any_idle = found % 4 >= 2
+local locked_or_fair = found >= 4
+local locked = locked_or_fair and call('HGET', TRANSFER_LOCK, 'words')
 if locked then return redis.error_reply(locked) end
 
 local due = run_at or now + delay
 local state = due > now and 'scheduled' or 'queued'
-local packed = PLAIN_HEAD .. ARGV[2] .. pack(now, state, due)
+local packed = PLAIN_HEAD .. header .. pack(now, state, due)
 if call('SETNX', job_key(id), packed) == 0 then return pack(false) end
 call('ZADD', ALL, 0, id)
 
@@ -38,18 +42,22 @@ local function deliver()
   local function has_free_permit(name, declared)
     local running, held, closed = unpack(call('HMGET', partition_key(name .. '\0'), 'running', 'held', 'closed'))
     local size = tonumber(call('HGET', LIMITS, name)) or declared
-    return not held and (tonumber(closed) or 0) <= now and (tonumber(running) or 0) < Limits.prefetch_capacity(size)
+    local is_open = (tonumber(closed) or 0) <= now
+    return not held and is_open and (tonumber(running) or 0) < Limits.prefetch_capacity(size)
   end
 
-  -- Also returns the job's permits, if it needs any.
+  -- Return whether an offer, as `make_offer` stores it, covers this job. Also returns the job's permits, if it needs any.
   local function offer_applies(queues, since, plain_queues, limited, deliverable)
-    if not input[1] and now - since > MAX_OFFER_AGE then return false end -- age is meaningless with a simulated clock
+    local is_real_clock = not input[1] -- age is meaningless with a simulated clock
+    if is_real_clock and now - since > MAX_OFFER_AGE then return false end
     local permits
     for _, each in ipairs(limited or {}) do
       if each == task then
         local limit = deliverable and deliverable[task]
-        if not (limit and has_free_permit(limit[1], limit[2])) then return false end
-        permits = {{limit[1], ''}}
+        if not limit then return false end
+        local name, declared = limit[1], limit[2]
+        if not has_free_permit(name, declared) then return false end
+        permits = {{name, ''}}
       end
     end
     for _, each in ipairs(plain_queues or queues) do
@@ -57,12 +65,13 @@ local function deliver()
     end
   end
 
-  -- A message also reaches subscribers on other nodes, such as a demoted primary, but its count leaves them out. Such a worker
-  -- would run a job that stays queued. A plain URL does not require the permission for this check.
+  -- Return whether the channel has a subscriber on this node. A message also reaches subscribers on other nodes, such as a
+  -- demoted primary, but PUBLISH does not count them. Such a worker would run a job that stays queued. Outside a cluster, the
+  -- user need not have the permission for this check.
   local function listens_here(channel)
-    local subscribers = redis.pcall('PUBSUB', ARGV[3] and 'SHARDNUMSUB' or 'NUMSUB', channel)[2]
+    local subscribers = redis.pcall('PUBSUB', on_cluster and 'SHARDNUMSUB' or 'NUMSUB', channel)[2]
     if subscribers then return subscribers > 0 end
-    return not ARGV[3]
+    return not on_cluster
   end
 
   local found = call('HRANDFIELD', offers, 8, 'WITHVALUES')
@@ -71,9 +80,11 @@ local function deliver()
     local applies, permits = offer_applies(cmsgpack.unpack(found[at + 1]))
     if applies and tonumber(call('ZSCORE', leases, worker) or 0) > now then
       call('HDEL', offers, worker)
-      local channel, message = channel_prefix .. worker, REPLY_HEAD .. id .. NIL .. packed
-      if listens_here(channel) and call(PUBLISH, channel, permits and array(2) .. message .. pack(permits) or message) > 0 then
-        local updated = packed .. '\1' .. claim_template(worker, permits).tail
+      local channel = channel_prefix .. worker
+      local message = REPLY_HEAD .. id .. NIL .. packed
+      if permits then message = array(2) .. message .. pack(permits) end
+      if listens_here(channel) and call(PUBLISH, channel, message) > 0 then
+        local updated = packed .. '\1' .. claim_template(worker, permits).tail -- '\1' is the packed claim number
         local partition = permits and permits[1][1] .. '\0'
         if partition and call('HINCRBY', partition_key(partition), 'running', 1) == 1 then
           call('ZADD', PARTITIONS, 0, partition)
@@ -96,7 +107,9 @@ else
   local priorities = base .. ':queued:priorities:' .. queue
   if any_idle and call('EXISTS', priorities) == 0 and deliver() then return DONE end
   call('ZADD', key, due, id)
-  if found >= 4 then call('ZADD', fair_set, 0, '\0' .. string.format('%018.0f', math.max(due, 0)) .. id) end
+  if locked_or_fair then -- not locked, so fairness keys take turns here; the job joins them under the empty key
+    call('ZADD', fair_set, 0, '\0' .. string.format('%018.0f', math.max(due, 0)) .. id)
+  end
   if not others_wait then -- a non-empty waitlist is already registered
     call('ZADD', priorities, priority, priority)
     call('SADD', base .. ':queued', queue)

@@ -11,6 +11,6 @@ if probe and string.find(probe.err or '', 'nknown') then return redis.error_repl
 -- Redis 7 added both sharded channels and REDIS_VERSION.
 if ARGV[3] and not redis.REDIS_VERSION then return redis.error_reply('UNSHARDED the SPUBLISH command is missing') end
 
-local found = call('HMGET', VERSION, 'version', 'needs')
-if make and not found[1] then call('HSET', VERSION, 'version', version, 'needs', needs) end
-return done(record(tonumber(found[1]) or nil, tonumber(found[2]) or nil))
+local found_version, found_needs = unpack(call('HMGET', VERSION, 'version', 'needs'))
+if make and not found_version then call('HSET', VERSION, 'version', version, 'needs', needs) end
+return done(record(tonumber(found_version) or nil, tonumber(found_needs) or nil))

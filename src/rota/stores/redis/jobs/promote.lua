@@ -2,19 +2,22 @@
 -- Cancel up to `limit` expired jobs, settle as many links, and queue as many scheduled jobs that are due, earliest first: [now,
 -- limit]. Returns the fields of `Promoted`, and the undelivered messages to log.
 
-local expired = cancel_expired(input[2])
-local settled, promoted = Settle.run(input[2])
+local limit = input[2]
+
+local expired = cancel_expired(limit)
+local settled, promoted = Settle.run(limit)
 flush()
 
--- Return up to `limit` scheduled jobs due by this time, leaving out those that wait for their parents.
-local function scheduled_by(time, limit, ...)
-  local never = string.format('(%.0f', NEVER)
-  local found = call('ZRANGEBYSCORE', SCHEDULED, '-inf', time < NEVER and time or never, 'LIMIT', 0, limit, ...)
+-- Return up to `most` scheduled jobs due by this time, leaving out those that wait for their parents, which are due at exactly
+-- NEVER. Further arguments are options of ZRANGEBYSCORE.
+local function scheduled_by(time, most, ...)
+  local except_never = string.format('(%.0f', NEVER)
+  local found = call('ZRANGEBYSCORE', SCHEDULED, '-inf', time < NEVER and time or except_never, 'LIMIT', 0, most, ...)
   if #found > 0 or time <= NEVER then return found end
-  return call('ZRANGEBYSCORE', SCHEDULED, never, time, 'LIMIT', 0, limit, ...)
+  return call('ZRANGEBYSCORE', SCHEDULED, except_never, time, 'LIMIT', 0, most, ...)
 end
 
-local due = scheduled_by(now, input[2])
+local due = scheduled_by(now, limit)
 fetch(due)
 for _, id in ipairs(due) do
   local job = load(id)
@@ -31,11 +34,14 @@ for _, id in ipairs(due) do
 end
 
 flush()
-local function score(found) return tonumber(found[2]) or math.huge end
-local next_at = math.min(score(scheduled_by(2 ^ 63, 1, 'WITHSCORES')), score(call('ZRANGE', EXPIRING, 0, 0, 'WITHSCORES')))
+local function first_score(with_scores) return tonumber(with_scores[2]) or math.huge end
+local next_due = first_score(scheduled_by(2 ^ 63, 1, 'WITHSCORES'))
+local next_expiry = first_score(call('ZRANGE', EXPIRING, 0, 0, 'WITHSCORES'))
+local next_at = math.min(next_due, next_expiry)
 if (settled > 0 or has_link_work) and call('EXISTS', LINK_WORK) == 1 then next_at = now end
+local next_in = next_at < math.huge and math.max(0, next_at - now) or nil
 local run_at = next_stored_run(now - 60000000)
-local next_in, run_in = next_at < math.huge and math.max(0, next_at - now) or nil, run_at and math.max(0, run_at - now)
+local run_in = run_at and math.max(0, run_at - now)
 local undelivered = call('LRANGE', UNDELIVERED, 0, -1)
 if #undelivered > 0 then call('DEL', UNDELIVERED) end
 return done(array(7) .. pack(promoted, next_in, #expired, settled, run_in) .. list(expired) .. list(undelivered))

@@ -1,5 +1,7 @@
 -- flags: none
 -- Raise the layout version that processes must support: [now, version].
 
-require_version(input[2])
+local version = input[2]
+
+require_version(version)
 return done(pack(nil))

@@ -30,7 +30,8 @@ def change(
     # first, so that a follower is gone before the removal of its parent could start it.
     ordered = _oldest_first(client, ids) if transition is Transition.RETRY else sorted(set(ids), reverse=True)
     for batch in batched(ordered, _STEP):
-        compact, last = [compact_id(id) for id in batch], batch[-1] == ordered[-1]
+        compact = [compact_id(id) for id in batch]
+        last = batch[-1] == ordered[-1]
         reply = client.run("change", transition.value, compact, state_values(only), fresh, last, now=now)
         changes |= _changes(batch, reply)
     return [changes[id] for id in ids]
@@ -56,12 +57,13 @@ def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros 
 
     A busy server takes turns between its clients, so a script must delete as many jobs as a worker's script can finish.
     """
-    deleted, left = dict.fromkeys(ages, 0), limit
+    deleted = dict.fromkeys(ages, 0)
+    left = limit
     for state, age in ages.items():
         offset = 0
         while state in FINAL and left > 0:
             count, more, halted = _pruned(client.run("prune", state.value, age, min(left, MAX_PER_SCRIPT), offset, now=now))
-            offset += halted
+            offset += halted  # these jobs stay, so the next call starts after them
             deleted[state] += count
             left -= count
             if not more:
@@ -74,11 +76,14 @@ def _oldest_first(client: Client, ids: Sequence[str]) -> list[str]:
     unique = list(set(ids))
     if len(unique) == 1:
         return unique
-    times = [at for batch in batched(map(compact_id, unique)) for at in decode_counts(client.run("created", batch))]
+    times: list[Micros] = []
+    for batch in batched(map(compact_id, unique)):
+        times += decode_counts(client.run("created", batch))
     return [id for _, id in sorted(zip(times, unique, strict=True))]
 
 
 def state_values(only: Collection[State]) -> list[str] | None:
+    """Encode the eligible states for a script, which takes nil for any state."""
     return [state.value for state in only] or None
 
 

@@ -1,9 +1,11 @@
 -- flags: none
 -- Have the end of these jobs published, and return the ids of those that have finished or do not exist: [now, ids].
 
+local ids = input[2]
+
 local finished = {}
-fetch(input[2])
-for _, id in ipairs(input[2]) do
+fetch(ids)
+for _, id in ipairs(ids) do
   if Dependencies.await_parent(id) then finished[#finished + 1] = pack(id) end
 end
 return done(list(finished))

@@ -1,6 +1,8 @@
 -- flags: none
 -- Delete a lasting key if this job has it: [now, task, key, id].
 
-local member, id = Lasting.find(input[2], input[3])
-if id == input[4] then Lasting.delete(member) end
+local task, key, id = unpack(input, 2, 4)
+
+local member, holder = Lasting.find(task, key)
+if holder == id then Lasting.delete(member) end
 return done(pack(nil))

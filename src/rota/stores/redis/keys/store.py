@@ -23,7 +23,11 @@ _found = msgpack.Decoder(tuple[Micros, list[str]]).decode
 class RedisKeys(RedisFeature):
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
         client = self._ready()
-        return [_key(member) for batch in batched(names) for member in _found(client.run("find_keys", batch))[1]]
+        keys: list[LastingKey] = []
+        for batch in batched(names):
+            _, members = _found(client.run("find_keys", batch))
+            keys += map(_key, members)
+        return keys
 
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
         client = self._ready()
@@ -31,14 +35,16 @@ class RedisKeys(RedisFeature):
         return [key for batch in batched(keys) for key in msgpack.decode(client.run("used_keys", batch), type=list[str])]
 
     def scheduled_at(self, due: Micros, limit: int) -> list[str]:
-        client, score = self._ready(), b"%d" % due
+        client = self._ready()
+        score = b"%d" % due
         found = client.send(b"ZRANGEBYSCORE", client.key("scheduled"), score, score, b"LIMIT", b"0", b"%d" % limit)
         assert isinstance(found, list)
         return [records.canonical_id(id.decode()) for id in found]
 
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
         client = self._ready()
-        start = "[{}\0{}\1".format(*after).encode()
+        after_task, after_key = after
+        start = f"[{after_task}\0{after_key}\1".encode()  # the member of that key itself continues with NUL
         found = client.send(b"ZRANGEBYLEX", client.key("lasting_keys"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
         assert isinstance(found, list)
         return [_key(member.decode()) for member in found]
@@ -49,17 +55,7 @@ class RedisKeys(RedisFeature):
     def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
         client = self._ready()
         for batch in batched(keys):
-            entries = [
-                (
-                    *key.name,
-                    records.compact_id(key.job),
-                    key.created_at,
-                    key.expires_at,
-                    key.digest,
-                    [*map(records.compact_id, key.jobs)],
-                )
-                for key in batch
-            ]
+            entries = [_encode_key(key) for key in batch]
             while not msgpack.decode(client.run("load_keys", seal, entries), type=bool):
                 transfer_lock.check_held(current_lock(client), seal)
 
@@ -77,7 +73,19 @@ def prune(client: Client, now: Micros | None) -> None:
             return
 
 
+def _encode_key(key: LastingKey) -> tuple[object, ...]:
+    """Encode a key for `load_keys.lua`."""
+    job = records.compact_id(key.job)
+    jobs = [records.compact_id(id) for id in key.jobs]
+    return (*key.name, job, key.created_at, key.expires_at, key.digest, jobs)
+
+
 def _key(member: str) -> LastingKey:
+    """Decode a stored key; `prelude/lasting_keys.lua` describes the format."""
     task, key, id, created_at, expires_at, *request = member.split("\0")
-    digest, jobs = (request[0], tuple(map(canonical_id, request[1].split()))) if request else (None, ())
+    digest = None
+    jobs: tuple[str, ...] = ()
+    if request:
+        digest, job_ids = request[0], request[1]
+        jobs = tuple(map(canonical_id, job_ids.split()))
     return LastingKey(task, key, canonical_id(id), int(created_at), int(expires_at) if expires_at else None, digest, jobs)

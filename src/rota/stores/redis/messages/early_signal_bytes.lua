@@ -2,13 +2,17 @@
 -- Return whether a signal would be early, and if so the size of the early signals that the job has: [now, id, name].
 
 local id, name = unpack(input, 2, 3)
-local function has(each, n) return call('HEXISTS', Links.key(id), Links.field(each, n)) == 1 end
+
+-- Link 0 of a name is the job's wait, and link 1 is the signal. A signal is early if its wait has not begun.
+local function has(link_name, n) return call('HEXISTS', Links.key(id), Links.field(link_name, n)) == 1 end
+
 if has(name, 0) or has(name, 1) then return done(record(false, 0)) end
-local bytes, ending = 0, SIGNAL .. '\0last'
+local ending = SIGNAL .. '\0last'
+local bytes = 0
 for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
   if field:sub(-#ending) == ending and not has(Links.name(field), 0) then
     local signal = Links.load(id, Links.field(Links.name(field), 1))
-    bytes = bytes + #(signal and signal[LINK_RESULT] or '')
+    if signal and signal[LINK_RESULT] then bytes = bytes + #signal[LINK_RESULT] end
   end
 end
 return done(record(true, bytes))

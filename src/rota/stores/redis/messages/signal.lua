@@ -8,10 +8,13 @@ local id, name, value, keep = unpack(input, 2, 5)
 local job = load(id)
 local keeps = keep and job and FINAL[job[STATE]] and job[STATE] ~= 'succeeded'
 if not job or (FINAL[job[STATE]] and not keeps) then return done(record(false, job and job[STATE])) end
-local step, earlier = name:sub(1, -#SIGNAL - 1), Links.load(id, Links.field(name, 1))
+local step = name:sub(1, -#SIGNAL - 1)
+local earlier = Links.load(id, Links.field(name, 1))
 if earlier then
+  -- A signal that is kept for a retry replaces a timeout that the job did not catch, or a signal that it rejected.
   local uncaught = earlier[OUTCOME] ~= 'succeeded' and not Dependencies.has_mark(id, step .. CAUGHT)
-  if not (keeps and (uncaught or Dependencies.has_mark(id, step .. REJECTED))) then return done(record(false, job[STATE])) end
+  local replaces = keeps and (uncaught or Dependencies.has_mark(id, step .. REJECTED))
+  if not replaces then return done(record(false, job[STATE])) end
 end
 require_version(SIGNALS_VERSION)
 if keeps then Dependencies.delete_named(id, step .. REJECTED) end

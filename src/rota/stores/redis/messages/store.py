@@ -49,17 +49,17 @@ class RedisMessages(RedisFeature):
     def signal_waits(self, limit: int) -> list[SignalWait]:
         """The index of listeners lacks the waits that release 0.5.0 began, so this also examines the first scheduled jobs."""
         client = self._ready()
-        if _waits(client.run("signal_waits", [])) is None:
+        if _waits(client.run("signal_waits", [])) is None:  # no job of this store has ever waited for a signal
             return []
-        ids, complete = _scheduled_ids(client, max(limit, _MAX_EXAMINED))
+        most = max(limit, _MAX_EXAMINED)
+        ids, complete = _scheduled_ids(client, most)
         if not complete:
-            ids += _listener_ids(client, max(limit, _MAX_EXAMINED))
-        waits = [
-            wait
-            for batch in batched(dict.fromkeys(ids))
-            for id, task, queue, name, text, since, due in _waits(client.run("signal_waits", batch)) or ()
-            for wait in explained_waits.signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
-        ]
+            ids += _listener_ids(client, most)
+        waits: list[SignalWait] = []
+        for batch in batched(dict.fromkeys(ids)):
+            rows = _waits(client.run("signal_waits", batch)) or []
+            for id, task, queue, name, text, since, due in rows:
+                waits += explained_waits.signal_waits_of(canonical_id(id), task, queue, name, text, since, due)
         waits.sort(key=attrgetter("since", "job", "signal"))
         return waits[:limit] if complete else Partial(waits[:limit])
 
@@ -93,15 +93,15 @@ class RedisMessages(RedisFeature):
     def unread_messages(self, job: str, limit: int) -> list[Link]:
         client = self._ready()
         [counters] = read_counters(client, [job])
-        places = link_places(counters, sorted(name for name in counters if split_name(name)[1] == INBOX), None)
+        inboxes = sorted(name for name in counters if split_name(name)[1] == INBOX)
+        places = link_places(counters, inboxes, None)
         return list(islice(read_links(client, job, places, min(limit, MAX_PER_SCRIPT)), limit))
 
     def last_items(self, job: str) -> list[Link]:
         client = self._ready()
         [counters] = read_counters(client, [job])
-        return list(
-            read_links(client, job, [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM])
-        )
+        places = [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM]
+        return list(read_links(client, job, places))
 
 
 def _listener_ids(client: Client, most: int) -> list[str]:
@@ -120,10 +120,13 @@ def _listener_ids(client: Client, most: int) -> list[str]:
 def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:
     """Return about `most` jobs that are due first, as many more of those without a due time, and whether that is all."""
     ids: list[str] = []
-    score, last, complete = None, None, True
+    score, last = None, None  # the position after which the next page starts
+    complete = True
     for bound in (most, 2 * most):
         if score is not None and float(score) < NEVER:
-            score, last, complete = str(NEVER), "", False  # no job has this id, so the page starts at the score
+            # The first round ended among the jobs with a due time, so skip the rest of those.
+            score, last = str(NEVER), ""  # no job has this id, so the page starts at the score
+            complete = False
         while len(ids) < bound:
             page, score = _index_page(client.run("index_page", "scheduled", score, last, MAX_PER_SCRIPT))
             ids += page
@@ -135,6 +138,9 @@ def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:
 
 def _signal(client: Client, job: str, name: str, value: str, now: Micros | None, *, keep: bool = False) -> bool:
     stored, state = _signalled(client.run("signal", compact_id(job), name, value, keep, now=now))
-    if state is None or (state.final and not (keep and state in KEEPS_SIGNALS)):
+    if state is None:
+        raise signal_refused(job, state)
+    is_kept = keep and state in KEEPS_SIGNALS
+    if state.final and not is_kept:
         raise signal_refused(job, state)
     return stored

@@ -4,7 +4,20 @@
 
 local worker, id, claim, known, inbox, wait = unpack(input, 2, 7)
 
-local job, counts = load(id), Links.counts_key(id)
+local counts = Links.counts_key(id)
+
+-- Delete the envelope of the inbox's oldest message, number `n`, if it has one.
+local function remove_envelope(n)
+  local envelopes = Unread.envelopes_name(inbox)
+  if call('HDEL', Links.key(id), Links.field(envelopes, n)) == 0 then return end
+  if n == tonumber(call('HGET', counts, envelopes .. '\0last')) then
+    call('HDEL', counts, envelopes .. '\0first', envelopes .. '\0last')
+  else
+    call('HSET', counts, envelopes .. '\0first', n + 1)
+  end
+end
+
+local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 if Links.load(id, Links.field(wait, 1)) then return done(pack('saved')) end
@@ -14,14 +27,7 @@ for n = tonumber(first) or 1, tonumber(last) or 0 do
   if message then
     Links.add(id, wait, 1, message)
     Links.remove(id, Links.field(inbox, n), message)
-    local envelopes = Unread.envelopes_name(inbox)
-    if call('HDEL', Links.key(id), Links.field(envelopes, n)) == 1 then
-      if n == tonumber(call('HGET', counts, envelopes .. '\0last')) then
-        call('HDEL', counts, envelopes .. '\0first', envelopes .. '\0last')
-      else
-        call('HSET', counts, envelopes .. '\0first', n + 1)
-      end
-    end
+    remove_envelope(n)
     if n == tonumber(last) then
       call('HDEL', counts, inbox .. '\0first', inbox .. '\0last', inbox .. '\0size')
     else

@@ -13,9 +13,10 @@ for _, each in ipairs(children) do
   if link and link[OUTCOME] == 'cancelled' and link[LINK_REASON] == MISSING then
     Links.remove(id, Links.field(name, n), link)
     add_one(child)
-    Dependencies.link_parent(id, job, name, n, child[1], false, true)
+    Dependencies.link_parent(id, job, name, n, child[NEW_ID], false, true)
   end
 end
-if last then call('HSET', Links.counts_key(id), name .. '\0last', last) end -- `Links.add` takes each link for the last
+-- `Links.add` has recorded each new link as the last one, so restore the true number.
+if last then call('HSET', Links.counts_key(id), name .. '\0last', last) end
 save(id, job)
 return done(pack(true))

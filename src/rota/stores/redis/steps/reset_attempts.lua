@@ -5,7 +5,8 @@ local worker, id, claim = unpack(input, 2, 4)
 
 local job = load(id)
 if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
-  job[EXCUSED], job[LOSSES], job[SPARED] = claim - 1, nil, nil
+  job[EXCUSED] = claim - 1
+  job[LOSSES], job[SPARED] = nil, nil
   save(id, job)
 end
 return done(pack(true))

@@ -6,8 +6,11 @@ local id, only, claim, names, items, signals = unpack(input, 2, 7)
 
 local job = load(id)
 if job and job[CLAIM] ~= claim then return done(pack(nil)) end
-local before, allowed = job and job[STATE] or nil, not only
-for _, state in ipairs(only or {}) do allowed = allowed or state == before end
+local before = job and job[STATE] or nil
+local allowed = not only
+for _, state in ipairs(only or {}) do
+  if state == before then allowed = true end
+end
 if job and allowed and before ~= 'running' then
   local restart = {names = {}, items = items, signals = signals}
   for _, name in ipairs(names) do restart.names[name] = true end

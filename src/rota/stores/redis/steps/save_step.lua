@@ -17,15 +17,15 @@ if offset == 0 then
   require_version(WORKFLOWS_VERSION)
   Links.add(id, name, 0, {nil, false, false, 'succeeded', result})
 else
+  -- A later call adds its children only if the first call saved this step, and they have not been added before.
   local first = Links.load(id, Links.field(name, 1))
-  if not first or first[PARENT] ~= first_child or Links.load(id, Links.field(name, offset + 1)) then
-    return done(pack('saved'))
-  end
+  local is_same_step = first and first[PARENT] == first_child
+  if not is_same_step or Links.load(id, Links.field(name, offset + 1)) then return done(pack('saved')) end
 end
 job[LINKED], job[EXPIRES] = true, nil
 for number, child in ipairs(children) do
   add_one(child)
-  Dependencies.link_parent(id, job, name, offset + number, child[1], false, true)
+  Dependencies.link_parent(id, job, name, offset + number, child[NEW_ID], false, true)
 end
 save(id, job)
 return done(pack('saved'))

@@ -53,20 +53,21 @@ class RedisSteps(RedisFeature):
     ) -> Appended:
         client = self._ready()
         step = (worker, compact_id(job), claim, name, result)
-        chunks = list(chunked(children, MAX_PER_SCRIPT)) or [[]]
-        if len(chunks) == 1:
-            return decode_appended(
-                client.run("save_step", *step, list(map(encode_job, children)), 0, encode_known(known), now=now)
-            )
+        chunks = list(chunked(children, MAX_PER_SCRIPT))
+        if len(chunks) <= 1:
+            jobs = [encode_job(child) for child in children]
+            return decode_appended(client.run("save_step", *step, jobs, 0, encode_known(known), now=now))
 
         def calls() -> Iterator[bytes]:
             offset = 0
             for chunk in chunks:
-                jobs, checked = list(map(encode_job, chunk)), encode_known(() if offset else known)
+                jobs = [encode_job(child) for child in chunk]
+                checked = encode_known(known) if offset == 0 else []  # only the first call checks the known links
                 yield client.encode_call("save_step", *step, jobs, offset, checked, compact_id(children[0].id), now=now)
                 offset += len(chunk)
 
-        return decode_appended(transaction(client, "save_step", calls, SECONDS_PER_JOB * len(children))[0])
+        replies = transaction(client, "save_step", calls, SECONDS_PER_JOB * len(children))
+        return decode_appended(replies[0])
 
     def server_start(self) -> int:
         return 0
@@ -95,7 +96,8 @@ class RedisSteps(RedisFeature):
     ) -> bool:
         client = self._ready()
         numbers = {child.id: n for n, child in children.items()}
-        for chunk in list(chunked(list(children.values()), MAX_PER_SCRIPT)) or [[]]:
+        chunks = list(chunked(list(children.values()), MAX_PER_SCRIPT))
+        for chunk in chunks or [[]]:  # without children, one call still checks the claim
             new = [(numbers[child.id], encode_job(child)) for child in chunk]
             if not msgpack.decode(client.run("replace_children", worker, compact_id(job), claim, name, new, now=now)):
                 return False

@@ -11,11 +11,18 @@ function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
 -- context: earlier releases put items with different waits in one group.
 -- A requeued item is delayed by its `Completion.slack`. The bound ignores a time that an earlier release has not cleared.
 function Batches.wait_of(id, job)
-  local slack = job[BATCH] and job[CLAIM] > 0 and job[NOT_BEFORE] and job[DUE] - job[NOT_BEFORE]
-  if slack and slack > 0 and slack <= LONGEST_SLACK then return slack end
-  local context = job[BATCH] and job[CLAIM] == 0 and text_of(id, job, CONTEXT)
+  if not job[BATCH] then return 0 end
+  if job[CLAIM] > 0 then
+    local slack = job[NOT_BEFORE] and job[DUE] - job[NOT_BEFORE]
+    if slack and slack > 0 and slack <= LONGEST_SLACK then return slack end
+    return 0
+  end
+  local context = text_of(id, job, CONTEXT)
   if not context then return 0 end
-  Batches.waits[context] = Batches.waits[context] or tonumber(context:match('^{"rota%.batch":%["%x+",%d+,(%d+)') or 0)
+  if not Batches.waits[context] then
+    -- An item's context begins with its group's id, size and wait.
+    Batches.waits[context] = tonumber(context:match('^{"rota%.batch":%["%x+",%d+,(%d+)') or 0)
+  end
   return Batches.waits[context]
 end
 
@@ -25,8 +32,9 @@ function Batches.start_full(group, size, wait)
   local key = items_key(group, 0)
   if call('ZCOUNT', key, '-inf', now + wait) < size then return end
   local id = call('ZRANGE', key, 0, 0)[1]
-  local job, leader = load(id), call('GET', Batches.leader_key(group))
-  leader = leader and load(leader)
+  local job = load(id)
+  local leader_id = call('GET', Batches.leader_key(group))
+  local leader = leader_id and load(leader_id)
   if leader and leader[STATE] == 'running' and leader[BATCH] == group then return end
   if not job or job[STATE] ~= 'scheduled' or job[CLAIM] > 0 then return end
   if job[DUE] > now + Batches.wait_of(id, job) then return end
@@ -42,7 +50,8 @@ local grown_groups = {} -- the size and the wait of each group that has gained a
 -- Note that an item has begun to wait for its batch. The batch starts at the end of the script, if it is full then.
 function Batches.note_item(id, job)
   if grown_groups[job[BATCH]] then return end
-  local size, wait = (text_of(id, job, CONTEXT) or ''):match('^{"rota%.batch":%["%x+",(%d+),(%d+)')
+  local context = text_of(id, job, CONTEXT) or ''
+  local size, wait = context:match('^{"rota%.batch":%["%x+",(%d+),(%d+)')
   grown_groups[job[BATCH]] = size and {tonumber(size), tonumber(wait)}
   before_done = function ()
     for group, terms in pairs(grown_groups) do Batches.start_full(group, unpack(terms)) end

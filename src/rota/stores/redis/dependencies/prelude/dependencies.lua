@@ -7,8 +7,10 @@ function Dependencies.await_parent(parent, with_result)
   local job = load(parent)
   if not job then return 'cancelled', nil, 'deleted' end
   if FINAL[job[STATE]] then
-    local reason = job[STATE] ~= 'succeeded' and text_of(parent, job, REASON) or nil
-    return job[STATE], with_result and text_of(parent, job, RESULT) or nil, reason
+    local result, reason
+    if job[STATE] ~= 'succeeded' then reason = text_of(parent, job, REASON) or nil end
+    if with_result then result = text_of(parent, job, RESULT) or nil end
+    return job[STATE], result, reason
   end
   call('HSET', AWAITED, parent, 1)
   any_awaited = true
@@ -21,32 +23,35 @@ function Dependencies.link_parent(id, job, name, n, parent, strict, output)
   job[LINKED] = true
   local cancels = strict and link[OUTCOME] and link[OUTCOME] ~= 'succeeded'
   if cancels then Links.add_work(COUNT, id, Links.field(name, n)) end
-  if cancels or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) + 1 end
+  if cancels or not link[OUTCOME] then Links.add_wait(job) end
 end
 
 -- Link a job to the unfinished or halted job before it in its sequence, in place of any earlier link. Returns whether there is one.
 function Dependencies.link_predecessor(id, job)
-  local key, field = Links.sequence_key(job[SEQUENCE]), Links.field('', 0)
+  local key = Links.sequence_key(job[SEQUENCE])
   while true do
     local rank = call('ZRANK', key, id)
     if not rank or rank == 0 then return false end
     local before = call('ZRANGE', key, rank - 1, rank - 1)[1]
     local other = load(before)
     if other and Links.holds_place(other) then
-      local old = Links.load(id, field)
-      if old then Links.remove(id, field, old) end
+      local old = Links.load(id, PREDECESSOR_FIELD)
+      if old then Links.remove(id, PREDECESSOR_FIELD, old) end
       Dependencies.await_parent(before)
       Links.add(id, '', 0, {before, false, false})
-      job[LINKED], job[WAITS] = true, (job[WAITS] or 0) + 1
+      job[LINKED] = true
+      Links.add_wait(job)
       return true
     end
     call('ZREM', key, before) -- its key was deleted, or an older process ended it
   end
 end
 
+-- Put a job at the end of its sequence. Returns whether it has a predecessor.
 function Dependencies.join_sequence(id, job)
   local key = Links.sequence_key(job[SEQUENCE])
-  call('ZADD', key, (tonumber(call('ZREVRANGE', key, 0, 0, 'WITHSCORES')[2]) or 0) + 1, id)
+  local last_score = tonumber(call('ZREVRANGE', key, 0, 0, 'WITHSCORES')[2]) or 0
+  call('ZADD', key, last_score + 1, id)
   return Dependencies.link_predecessor(id, job)
 end
 
@@ -55,7 +60,10 @@ function Dependencies.link_new_job(id, job, after, sequence)
   require_version(job[HALT] and SIGNALS_VERSION or WORKFLOWS_VERSION)
   job[SEQUENCE] = sequence
   if sequence then Dependencies.join_sequence(id, job) end
-  for n, each in ipairs(after or {}) do Dependencies.link_parent(id, job, '', n, each[1], each[2], each[3]) end
+  for n, each in ipairs(after or {}) do
+    local parent, strict, output = unpack(each, 1, 3)
+    Dependencies.link_parent(id, job, '', n, parent, strict, output)
+  end
   if job[WAITS] then Links.make_waiting(job) end
 end
 
@@ -79,7 +87,7 @@ function Dependencies.drop_steps(id, job, names)
     if not link[PARENT] then return end
     local pending = call('ZREM', LINK_WORK, COUNT .. id .. field, ARM .. id .. field, RETRY_CHILD .. id .. field) > 0
     if not link[OUTCOME] then unfinished[#unfinished + 1] = link[PARENT] end
-    if pending or not link[OUTCOME] then job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil end
+    if pending or not link[OUTCOME] then Links.remove_wait(job) end
   end)
   for _, field in ipairs(call('HKEYS', counts)) do
     local name = Links.name(field)
@@ -91,8 +99,9 @@ end
 -- Delete the values of ranges of items, each [name, first, last]. Their links stay, so that readers find no gap.
 function Dependencies.clear_items(id, ranges)
   for _, range in ipairs(ranges) do
-    for n = range[2], range[3] do
-      local field = Links.field(range[1], n)
+    local name, first, last = unpack(range, 1, 3)
+    for n = first, last do
+      local field = Links.field(name, n)
       local link = Links.load(id, field)
       if link then
         link[LINK_RESULT] = nil
@@ -121,8 +130,9 @@ function Dependencies.drop_rejected(id)
   end
 end
 
--- The same as in `rota.rules.dependencies`.
-local MISSING, CAUGHT, RUNS_ONCE = 'it is no longer stored, so it has to be enqueued again', '\31error\0310', '\31once\0310'
+-- The reason of a link whose child is gone, and the ends of the names of marks. The same as in `rota.rules.dependencies`.
+local MISSING = 'it is no longer stored, so it has to be enqueued again'
+local CAUGHT, RUNS_ONCE = '\31error\0310', '\31once\0310'
 
 local LEADS_TO_ONCE = '\31once\0311'
 
@@ -137,7 +147,8 @@ function Dependencies.mark_gathers(child)
     local members = call('ZRANGE', Links.followers_key(child), 0, -1)
     child = nil
     for _, member in ipairs(members) do
-      local id, name = member:sub(1, 32), Links.name(member:sub(33))
+      local id, field = Links.split_follower(member)
+      local name = Links.name(field)
       if name ~= '' and not Links.load(id, Links.field(name .. mark, 1)) then
         Links.add(id, name .. mark, 1, {nil, false, false, 'succeeded'})
         child = id
@@ -153,7 +164,8 @@ function Dependencies.is_repeated(outcome, result, reason) return outcome ~= 'su
 -- Give a retried job's link the last known outcome of its parent, which is gone.
 function Dependencies.restore_outcome(id, field, link)
   local kept = call('HGET', Links.kept_key(link[PARENT]), 'outcome')
-  local outcome, result, reason = unpack(kept and cmsgpack.unpack(kept) or {}, 2, 4)
+  local outcome, result, reason
+  if kept then outcome, result, reason = unpack(cmsgpack.unpack(kept), 2, 4) end -- the first value is the task
   local name = Links.name(field)
   local replaceable = name ~= '' and not Dependencies.has_mark(id, name .. RUNS_ONCE)
     and not Dependencies.has_mark(id, name .. LEADS_TO_ONCE)
@@ -178,12 +190,13 @@ end
 -- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
 function Dependencies.is_behind_in_sequence(first)
   local seen, ids = {[first] = true}, {first}
-  for _, id in ipairs(ids) do -- grows
+  for _, id in ipairs(ids) do -- the loop appends the parents that it finds
     local job = load(id)
     if job and job[SEQUENCE] and (call('ZRANK', Links.sequence_key(job[SEQUENCE]), id) or 0) > 0 then return true end
     Links.each(id, function (field, link)
       if Links.name(field) == '' and link[PARENT] and not link[OUTCOME] and not seen[link[PARENT]] then
-        seen[link[PARENT]], ids[#ids + 1] = true, link[PARENT]
+        seen[link[PARENT]] = true
+        ids[#ids + 1] = link[PARENT]
       end
     end)
   end
@@ -205,41 +218,53 @@ end
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
+-- Reopen one link of a retried job to a parent or child, unless its outcome stands. Returns whether the job must wait for it.
+function Dependencies.reopen_link(id, job, field, link)
+  local name = Links.name(field)
+  local is_child = name ~= ''
+  local was_caught = link[OUTCOME] and call('HEXISTS', Links.key(id), Links.field(name .. CAUGHT, 0)) == 1
+  if was_caught then return false end
+  if not is_child then Dependencies.follow_newest(id, field, link) end
+  local repeats = is_child and not Dependencies.has_mark(id, name .. RUNS_ONCE)
+  local parent = load(link[PARENT])
+  if not parent then
+    Dependencies.restore_outcome(id, field, link)
+    if link[OUTCOME] == 'succeeded' then return false end
+    Links.add_work(COUNT, id, field)
+    return true
+  end
+  if Links.is_halted(job) and not is_child and not FINAL[parent[STATE]] and Dependencies.is_behind_in_sequence(link[PARENT]) then
+    return false -- the parent may be waiting for this job
+  end
+  if link[OUTCOME] == 'succeeded' and not Dependencies.is_repeated(parent[STATE], parent[RESULT], parent[REASON]) then
+    local result = link[OUTPUT] and text_of(link[PARENT], parent, RESULT) or nil
+    if result ~= link[LINK_RESULT] then Links.set_outcome(id, field, link, 'succeeded', result) end
+    return false
+  end
+  local kind = repeats and RETRY_CHILD or ARM
+  Links.set_outcome(id, field, link)
+  Links.add_work(kind, id, field)
+  reopened_links[#reopened_links + 1] = {kind, id, field}
+  return true
+end
+
 -- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. They are looked at later, by
 -- `Settle.arm_reopened_links` or `promote`, because they may be retried too. Returns whether the job must wait before it runs.
 function Dependencies.link_again(id, job)
   local listens, has_parents = false, false
   Links.each(id, function (field, link)
-    if Dependencies.tag_of(field) == STREAM then return end
+    local tag = Dependencies.tag_of(field)
+    if tag == STREAM then return end
     call('ZREM', LINK_WORK, COUNT .. id .. field)
-    if field == Links.field('', 0) then return Links.remove(id, field, link) end
-    if not link[PARENT] then
-      local tag = Dependencies.tag_of(field)
+    if field == PREDECESSOR_FIELD then
+      Links.remove(id, field, link)
+    elseif not link[PARENT] then
       local dropped = (tag == SIGNAL or tag == GATHER) and Dependencies.drop_wait(id, Links.name(field), tag)
       if dropped and tag == GATHER then listens = true end
-      return
+    elseif Dependencies.reopen_link(id, job, field, link) then
+      Links.add_wait(job)
+      if Links.name(field) == '' then has_parents = true end
     end
-    if link[OUTCOME] and call('HEXISTS', Links.key(id), Links.field(Links.name(field) .. CAUGHT, 0)) == 1 then return end
-    if Links.name(field) == '' then Dependencies.follow_newest(id, field, link) end
-    local repeats = Links.name(field) ~= '' and not Dependencies.has_mark(id, Links.name(field) .. RUNS_ONCE)
-    local parent, kind = load(link[PARENT]), repeats and RETRY_CHILD or ARM
-    if not parent then
-      Dependencies.restore_outcome(id, field, link)
-      if link[OUTCOME] == 'succeeded' then return end
-      Links.add_work(COUNT, id, field)
-    elseif Links.is_halted(job) and Links.name(field) == '' and not FINAL[parent[STATE]]
-      and Dependencies.is_behind_in_sequence(link[PARENT]) then
-      return -- the parent may be waiting for this job
-    elseif link[OUTCOME] == 'succeeded' and not Dependencies.is_repeated(parent[STATE], parent[RESULT], parent[REASON]) then
-      local result = link[OUTPUT] and text_of(link[PARENT], parent, RESULT) or nil
-      if result ~= link[LINK_RESULT] then Links.set_outcome(id, field, link, 'succeeded', result) end
-      return
-    else
-      Links.set_outcome(id, field, link)
-      Links.add_work(kind, id, field)
-      reopened_links[#reopened_links + 1] = {kind, id, field}
-    end
-    job[WAITS], has_parents = (job[WAITS] or 0) + 1, has_parents or Links.name(field) == ''
   end)
   if Links.is_halted(job) then -- its successor's link is still open
     call('SREM', HALTED, id)
@@ -253,13 +278,17 @@ end
 
 -- Return the set of the names of the links that a job has not gone on from: its last step, and those with unfinished children.
 function Dependencies.current_names(id)
-  local flat, counts, names, last, latest = call('HGETALL', Links.counts_key(id)), {}, {}, '', 0
+  local flat = call('HGETALL', Links.counts_key(id))
+  local counts = {}
   for at = 1, #flat, 2 do counts[flat[at]] = tonumber(flat[at + 1]) end
+  local names = {}
+  local last, last_order = '', 0
   for field, number in pairs(counts) do
     local name = Links.name(field)
     if field == name .. '\0order' then
-      if number > latest then last, latest = name, number end
-      names[name] = (counts[name .. '\0total'] or 0) > (counts[name .. '\0succeeded'] or 0) + (counts[name .. '\0failed'] or 0)
+      if number > last_order then last, last_order = name, number end
+      local ended = (counts[name .. '\0succeeded'] or 0) + (counts[name .. '\0failed'] or 0)
+      names[name] = (counts[name .. '\0total'] or 0) > ended
     end
   end
   names[last] = true
@@ -269,31 +298,40 @@ end
 -- The finished jobs that this script has retried: a list of their ids, and a set.
 local retried_jobs, was_retried = {}, {}
 
--- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.extended`.
-function Dependencies.reopen_followers()
-  local names, reopened = {}, {}
+-- Return the links to `retried_jobs` that must wait for them again, each as [job, field, link].
+function Dependencies.links_to_reopen()
+  local names = {} -- `Dependencies.current_names`, by follower
+  local reopened = {}
   for _, parent in ipairs(retried_jobs) do
-    local behind
-    for _, member in ipairs(FINAL[load(parent)[STATE]] and {} or call('ZRANGE', Links.followers_key(parent), 0, -1)) do
-      local id, field = member:sub(1, 32), member:sub(33)
-      local job = field ~= Links.field('', 0) and load(id)
+    local behind -- whether the parent is behind another job in a sequence; nil if unread
+    local members = {}
+    if not FINAL[load(parent)[STATE]] then members = call('ZRANGE', Links.followers_key(parent), 0, -1) end
+    for _, member in ipairs(members) do
+      local id, field = Links.split_follower(member)
+      local job = field ~= PREDECESSOR_FIELD and load(id)
       local link = job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and Links.load(id, field)
       if link and link[OUTCOME] then
         names[id] = names[id] or Dependencies.current_names(id)
         local awaited = job[SEQUENCE] or call('EXISTS', Links.followers_key(id)) == 1
         if awaited and behind == nil then behind = Dependencies.is_behind_in_sequence(parent) end
-        if (was_retried[id] or names[id][Links.name(field)]) and not (awaited and behind) then
-          reopened[#reopened + 1] = {id, field, link}
-        end
+        local needs_parent = was_retried[id] or names[id][Links.name(field)]
+        local may_deadlock = awaited and behind -- the parent may be waiting for this follower
+        if needs_parent and not may_deadlock then reopened[#reopened + 1] = {id, field, link} end
       end
     end
   end
-  for _, each in ipairs(reopened) do
+  return reopened
+end
+
+-- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.extended`.
+function Dependencies.reopen_followers()
+  for _, each in ipairs(Dependencies.links_to_reopen()) do
     local id, field, link = unpack(each)
     local job = load(id)
     unindex_job(id, job)
     if not (Links.is_waiting(job) or job[LISTENING]) then Links.make_waiting(job) end
-    if call('ZREM', LINK_WORK, COUNT .. id .. field) == 0 then job[WAITS] = (job[WAITS] or 0) + 1 end
+    local was_counted = call('ZREM', LINK_WORK, COUNT .. id .. field) == 0
+    if was_counted then Links.add_wait(job) end
     Links.set_outcome(id, field, link)
     Dependencies.await_parent(link[PARENT])
     index_job(id, job)

@@ -14,12 +14,17 @@ function Links.is_halted(job) return job[HALT] and job[STATE] == 'failed' end
 -- Return whether a job that has a sequence is still in it.
 function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(job) end
 
--- A job's links are a hash, whose fields are the link's name, NUL and its number. Each value is an array of these fields. A
--- shared result is an array of its digest.
+-- A job's links are a hash, whose fields are the link's name, NUL and its number. The links with the empty name lead to the
+-- job's own parents, and the others belong to its steps. Each value is an array of these fields. A shared result is an array
+-- of its digest.
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
--- Release 0.3.0 rejects a longer record. A link without a parent has no reason, and has the digits of its arrival there.
-function Links.arrival(link) return not link[PARENT] and tonumber(link[LINK_REASON]) or nil end
+-- Return when a signal or message arrived, or nil for any other link. Release 0.3.0 rejects a longer record, so the digits of
+-- the arrival are in LINK_REASON, which a link without a parent does not need.
+function Links.arrival(link)
+  if link[PARENT] then return nil end
+  return tonumber(link[LINK_REASON]) or nil
+end
 
 -- See `rota.model.workflows.VERSION_LINK`.
 local VERSION_LINK = '\31version'
@@ -55,8 +60,9 @@ local AWAITED = base .. ':awaited'
 -- What `promote` has to do. Each member is one of these letters, a job's id and a link's field; for ABANDON, the child's id.
 local LINK_WORK, COUNT, ARM, RETRY_CHILD, ABANDON = base .. ':link_work', 'c', 'a', 'r', 'x'
 
--- Whether the caller promotes after this script, whether the script left it work, and whether AWAITED exists (nil if unread).
-local caller_promotes, has_link_work, any_awaited = false, false, nil
+local caller_promotes = false -- whether the caller runs `promote` after this script
+local has_link_work = false -- whether this script has left work for `promote`
+local any_awaited = nil -- whether AWAITED exists; nil if unread
 
 function Links.add_work(kind, id, rest)
   call('ZADD', LINK_WORK, now, kind .. id .. rest)
@@ -67,6 +73,21 @@ end
 function Links.field(name, n) return name .. '\0' .. n end
 
 function Links.name(field) return field:sub(1, field:find('\0', 1, true) - 1) end
+
+-- Return the follower's id and the link's field from a member of a parent's followers.
+function Links.split_follower(member) return member:sub(1, 32), member:sub(33) end
+
+-- The field of the link to a job's predecessor, in its sequence or under its debounce key: link 0 of the empty name.
+local PREDECESSOR_FIELD = '\0000' -- NUL and the digit 0
+
+-- Make an unsaved job wait for one link more.
+function Links.add_wait(job) job[WAITS] = (job[WAITS] or 0) + 1 end
+
+-- Make an unsaved job wait for one link less. WAITS is nil when none is left.
+function Links.remove_wait(job)
+  local left = (job[WAITS] or 0) - 1
+  job[WAITS] = left > 0 and left or nil
+end
 
 function Links.load(id, field)
   local packed = call('HGET', Links.key(id), field)
@@ -82,8 +103,12 @@ function Links.has_all(id, job, known)
     local link = Links.load(id, Links.field(name, n))
     if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', job[TASK_VERSION] .. ''} end
     if not link or link[OUTCOME] ~= outcome then return false end
-    local result = link[LINK_RESULT] or ''
-    if digest and digest ~= (type(result) == 'table' and result[1] or redis.sha1hex(result)) then return false end
+    if digest then
+      local result = link[LINK_RESULT] or ''
+      local is_shared = type(result) == 'table'
+      local stored_digest = is_shared and result[1] or redis.sha1hex(result)
+      if digest ~= stored_digest then return false end
+    end
   end
   return true
 end
@@ -118,19 +143,19 @@ local MAX_SUCCEEDED_LINKS = 100
 -- The bytes that the copies of one result may take, unless there are only two.
 local MAX_COPIED = 262144
 
--- By parent, the last result that this script has shared, and what links store for it.
+-- By parent, the last `result` that this script has shared, and the `reference` that links store for it.
 local shared_results = {}
 
 -- Return what a link stores for its parent's result: a copy, or a reference if there would be many large copies.
 function Links.result(parent, result)
   if not result or #result <= MAX_INLINE then return result end
   local shared = shared_results[parent]
-  if shared and shared[1] == result then return shared[2] end
+  if shared and shared.result == result then return shared.reference end
   local copies = call('ZCARD', Links.followers_key(parent))
   if copies <= 2 or copies * #result <= MAX_COPIED or not Links.allow_sharing() then return result end
   local digest = redis.sha1hex(result)
   call('HSET', Links.kept_key(parent), digest, result)
-  shared_results[parent] = {result, {digest}}
+  shared_results[parent] = {result = result, reference = {digest}}
   return {digest}
 end
 
@@ -142,7 +167,8 @@ local MAX_SUCCESSORS = 10
 -- Return whether a job has followers besides its successors in a sequence. Many successors are taken for followers.
 function Links.has_followers(id)
   for number, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, MAX_SUCCESSORS - 1)) do
-    if number == MAX_SUCCESSORS or member:sub(33) ~= Links.field('', 0) then return true end
+    local _, field = Links.split_follower(member)
+    if number == MAX_SUCCESSORS or field ~= PREDECESSOR_FIELD then return true end
   end
   return false
 end
@@ -156,6 +182,7 @@ function Links.keep_outcome(id, task, outcome, result, reason)
   call('HSET', Links.kept_key(id), 'outcome', record(task, outcome, result, reason))
 end
 
+-- Remove a link from its parent's followers. What the followers share is deleted with the last of them.
 function Links.unfollow(parent, id, field)
   call('ZREM', Links.followers_key(parent), id .. field)
   if call('EXISTS', Links.followers_key(parent)) == 1 then return end
@@ -165,7 +192,8 @@ end
 
 function Links.count_outcome(id, field, outcome, by)
   if not outcome then return end
-  call('HINCRBY', Links.counts_key(id), Links.name(field) .. (outcome == 'succeeded' and '\0succeeded' or '\0failed'), by)
+  local counter = outcome == 'succeeded' and '\0succeeded' or '\0failed'
+  call('HINCRBY', Links.counts_key(id), Links.name(field) .. counter, by)
 end
 
 -- Store a link's outcome, or clear it if `outcome` is nil.
@@ -200,7 +228,7 @@ function Links.add(id, name, n, link)
   if link[PARENT] then
     call('HINCRBY', counts, name .. '\0total', 1)
     Links.count_outcome(id, field, link[OUTCOME], 1)
-  elseif n == 0 then
+  elseif n == 0 then -- a step
     local order = math.max(call('HLEN', Links.key(id)), (tonumber(call('HGET', counts, '\0steps')) or 0) + 1)
     call('HSET', counts, name .. '\0order', order, '\0steps', order)
   elseif name:sub(-#INBOX) == INBOX then
@@ -264,12 +292,12 @@ function Links.end_all(parent, outcome, result, reason)
   if result == true then result = call('HGET', texts_key(parent), RESULT) end
   if reason == true then reason = call('HGET', texts_key(parent), REASON) end
   for _, member in ipairs(call('ZRANGE', Links.followers_key(parent), 0, -1)) do
-    local id, field = member:sub(1, 32), member:sub(33)
+    local id, field = Links.split_follower(member)
     local link = Links.load(id, field)
     if link and not link[OUTCOME] then
       Links.set_outcome(id, field, link, outcome, result, reason)
       Links.add_work(COUNT, id, field)
-      if outcome == 'succeeded' and #succeeded_links < MAX_SUCCEEDED_LINKS and field ~= Links.field('', 0) then
+      if outcome == 'succeeded' and #succeeded_links < MAX_SUCCEEDED_LINKS and field ~= PREDECESSOR_FIELD then
         succeeded_links[#succeeded_links + 1] = {id, field}
       end
     end
@@ -289,7 +317,8 @@ function Links.end_workflow(id, job, outcome, result, reason)
   job[WAITS], job[NOT_BEFORE], job[LISTENING], job[WOKEN] = nil, nil, nil, nil
   if outcome ~= 'cancelled' then return end
   Links.each(id, function (field, link)
-    if link[PARENT] and not link[OUTCOME] and Links.name(field) ~= '' then Links.add_work(ABANDON, id, link[PARENT]) end
+    local is_child = link[PARENT] and Links.name(field) ~= ''
+    if is_child and not link[OUTCOME] then Links.add_work(ABANDON, id, link[PARENT]) end
   end)
 end
 

@@ -36,21 +36,23 @@ end
 -- Count one link of a job, which it releases if it was `waiting` only for that. The last link of a gather wakes the job, and so
 -- does one that has `failed`. Returns whether this queued the job.
 function Settle.count_down(id, field, job, waiting, failed)
-  job[WAITS] = (job[WAITS] or 0) > 1 and job[WAITS] - 1 or nil
+  Links.remove_wait(job)
   local released = waiting and not job[WAITS]
   if released then
     unindex_job(id, job)
     -- An item's wait begins now, but takes at most half of the time until it expires.
     local wait = math.min(Batches.wait_of(id, job), math.floor(((job[EXPIRES] or NEVER) - now) / 2))
-    job[DUE], job[NOT_BEFORE] = math.max(now, now + wait, job[NOT_BEFORE] or now), nil
+    job[DUE] = math.max(now, now + wait, job[NOT_BEFORE] or now)
+    job[NOT_BEFORE] = nil
     job[STATE] = job[DUE] > now and 'scheduled' or 'queued'
     index_job(id, job)
     if job[BATCH] then Batches.note_item(id, job) end
   end
-  local woken = (failed or not job[WAITS] or ((job[LISTENING] or job[STATE] == 'running') and Settle.ends_gather(id, field)))
-    and Settle.wake(id, job)
+  local wakes = failed or not job[WAITS]
+  if not wakes and (job[LISTENING] or job[STATE] == 'running') then wakes = Settle.ends_gather(id, field) end
+  local woken = wakes and Settle.wake(id, job)
   save(id, job)
-  return woken or released and job[STATE] == 'queued'
+  return woken or (released and job[STATE] == 'queued')
 end
 
 -- Count `succeeded_links` without waiting for `promote`, so that the worker which finished a parent can claim its follower.
@@ -58,11 +60,13 @@ end
 function Settle.count_succeeded_links()
   local queued = {}
   for _, each in ipairs(succeeded_links) do
-    local id, job = each[1], load(each[1])
-    call('ZREM', LINK_WORK, COUNT .. id .. each[2])
+    local id, field = each[1], each[2]
+    local job = load(id)
+    call('ZREM', LINK_WORK, COUNT .. id .. field)
     local notified = should_notify
-    if job and not FINAL[job[STATE]] and Settle.count_down(id, each[2], job, Links.is_waiting(job)) then
-      queued[#queued + 1], should_notify = id, notified
+    if job and not FINAL[job[STATE]] and Settle.count_down(id, field, job, Links.is_waiting(job)) then
+      queued[#queued + 1] = id
+      should_notify = notified -- take back the notification that queueing the job has requested
     end
   end
   flush()
@@ -70,7 +74,7 @@ function Settle.count_succeeded_links()
   return queued
 end
 
--- Return whether this queued the job.
+-- Apply a link's outcome to its job, which may be cancelled, released or woken. Returns whether this queued the job.
 function Settle.count_link(id, field)
   local job, link = load(id), Links.load(id, field)
   if not job or FINAL[job[STATE]] or not link or not link[OUTCOME] then return false end
@@ -79,9 +83,10 @@ function Settle.count_link(id, field)
     save(id, job)
     return woken
   end
-  local cancelled = link[OUTCOME] == 'cancelled' and field ~= Links.field('', 0) and load(link[PARENT])
-  if cancelled and cancelled[SUPERSEDED_BY] then
-    Links.redirect(id, field, link, (cancelled[SUPERSEDED_BY]:gsub('-', '')))
+  local cancelled_parent = link[OUTCOME] == 'cancelled' and field ~= PREDECESSOR_FIELD and load(link[PARENT])
+  if cancelled_parent and cancelled_parent[SUPERSEDED_BY] then
+    local successor = cancelled_parent[SUPERSEDED_BY]:gsub('-', '')
+    Links.redirect(id, field, link, successor)
     return false
   end
   if link[STRICT] and link[OUTCOME] ~= 'succeeded' then
@@ -90,7 +95,7 @@ function Settle.count_link(id, field)
     return false
   end
   local waiting = Links.is_waiting(job)
-  if field == Links.field('', 0) and job[SEQUENCE] then Dependencies.link_predecessor(id, job) end
+  if field == PREDECESSOR_FIELD and job[SEQUENCE] then Dependencies.link_predecessor(id, job) end
   return Settle.count_down(id, field, job, waiting, link[OUTCOME] ~= 'succeeded')
 end
 
@@ -99,8 +104,8 @@ function Settle.arm_link(id, field, retry)
   local link = Links.load(id, field)
   if not link or link[OUTCOME] then return false end
   local parent = retry and load(link[PARENT])
-  local retried = parent and FINAL[parent[STATE]] and Dependencies.is_repeated(parent[STATE], parent[RESULT], parent[REASON])
-    and load(id)[STATE] ~= 'cancelled' and not runs_at_most_once(parent[TASK])
+  local left_no_result = parent and FINAL[parent[STATE]] and Dependencies.is_repeated(parent[STATE], parent[RESULT], parent[REASON])
+  local retried = left_no_result and load(id)[STATE] ~= 'cancelled' and not runs_at_most_once(parent[TASK])
   if retried then retry_job(link[PARENT], parent) end
   local outcome, result, reason = Dependencies.await_parent(link[PARENT], link[OUTPUT])
   if outcome then
@@ -118,17 +123,20 @@ function Settle.arm_reopened_links(limit)
     Settle.arm_link(id, field, kind == RETRY_CHILD)
   end
   for _, each in ipairs(reopened_links) do -- a child's retry adds to the list
-    if each[1] == RETRY_CHILD and limit > 0 then
+    local kind, id, field = unpack(each)
+    if kind == RETRY_CHILD and limit > 0 then
       limit = limit - 1
-      arm(unpack(each))
+      arm(kind, id, field)
     end
   end
   for _, each in ipairs(reopened_links) do
-    if each[1] == ARM then arm(unpack(each)) end
+    local kind, id, field = unpack(each)
+    if kind == ARM then arm(kind, id, field) end
   end
   Dependencies.reopen_followers()
 end
 
+-- Cancel the child of a job that is cancelled or deleted.
 function Settle.abandon_child(id, child)
   local owner, job = load(id), load(child)
   if job and (not owner or owner[STATE] == 'cancelled') then cancel_job(child, job, 'the job that enqueued it was cancelled') end

@@ -2,8 +2,9 @@
 
 -- Return those of these queues that are not paused.
 local function unpaused(queues)
-  local pauses, paused, rest = call('HGETALL', PAUSES), {}, {}
+  local pauses = call('HGETALL', PAUSES)
   if #pauses == 0 then return queues end
+  local paused, rest = {}, {}
   for at = 1, #pauses, 2 do
     local ends_at = cmsgpack.unpack(pauses[at + 1])[2]
     paused[pauses[at]] = not ends_at or ends_at > now
@@ -21,17 +22,23 @@ end
 local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end
-  call('HSET', OFFERS, worker, limited and pack({}, now, queues, limited, deliverable) or pack(queues, now))
+  if limited then
+    call('HSET', OFFERS, worker, pack({}, now, queues, limited, deliverable))
+  else
+    call('HSET', OFFERS, worker, pack(queues, now))
+  end
 end
 
--- Return the data shared by all jobs that a worker claims with these permits, or with none.
+-- Return the data shared by all jobs that a worker claims with these permits, or with none. Its `tail` is what a claim appends
+-- to a plain job after the claim number; `base.lua` describes the format.
 local function claim_template(worker, permits)
   if not permits or #permits == 0 then return {tail = pack(worker, now)} end
   local tail = pack(worker, now) .. NIL:rep(3) .. pack(permits) .. PERMITS_MARK
-  local length = #tail + 2
+  local length = #tail + 2 -- including the two bytes of the length itself
   return {tail = tail .. string.char(math.floor(length / 256), length % 256), permits = permits, total = 0}
 end
 
+-- Return whether one of these permits is for this partition. Both are [limit name, key].
 local function has_permit(permits, partition)
   for _, permit in ipairs(permits or {}) do
     if permit[1] == partition[1] and permit[2] == partition[2] then return true end
@@ -58,7 +65,10 @@ local function claim_unindexed(worker, id, job, template, start)
       return claim_plain(running_key(worker), id, packed, job[CLAIM], template)
     end
   end
-  job[STATE], job[WORKER], job[CLAIMED], job[CLAIM] = 'running', worker, start or now, job[CLAIM] + 1
+  job[STATE] = 'running'
+  job[WORKER] = worker
+  job[CLAIMED] = start or now
+  job[CLAIM] = job[CLAIM] + 1
   job[PERMITS] = template.permits
   if job[KEY_WAITING] then drop_key(id, job) end
   index_job(id, job)
@@ -77,7 +87,7 @@ local function claim_job(worker, id, job, template, start)
   return claim_unindexed(worker, id, job, template, start)
 end
 
--- Update the counters for plain jobs that changed state.
+-- Update the counters for plain jobs that changed state. `moved` has their number by packed task and queue.
 local function count_plain(moved, from, to)
   for head, total in pairs(moved) do
     local task, queue = cmsgpack.unpack(head)

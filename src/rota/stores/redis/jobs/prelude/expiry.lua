@@ -2,7 +2,8 @@
 
 -- Cancel up to `limit` waiting jobs whose expiry time has come, and return the packed queue and task of each.
 local function cancel_expired(limit)
-  local ids, expired = call('ZRANGEBYSCORE', EXPIRING, '-inf', now, 'LIMIT', 0, limit), {}
+  local ids = call('ZRANGEBYSCORE', EXPIRING, '-inf', now, 'LIMIT', 0, limit)
+  local expired = {}
   fetch(ids)
   for _, id in ipairs(ids) do
     local job = load(id)

@@ -1,23 +1,25 @@
 local before_done -- a function that `done` calls first
 
--- End a script: flush all buffered writes, unregister waitlists that are now empty, end turns in which no job has a key,
--- and notify idle workers. Returns the packed
--- reply that it is given.
+-- End a script: flush all buffered writes and counters, end turns in which no job has a key, unregister waitlists that are now
+-- empty, and notify idle workers. Returns the packed reply that it is given.
 local function done(packed)
   if before_done then before_done() end
   flush()
   Partitions.flush()
   for band in pairs(left_bands) do
     local key = base .. ':turns:' .. band
-    if not call('ZRANGEBYLEX', key, '[\1', '+', 'LIMIT', 0, 1)[1] then call('DEL', key, base .. ':last_turn:' .. band) end
+    local first_with_key = call('ZRANGEBYLEX', key, '[\1', '+', 'LIMIT', 0, 1)[1] -- a member without a key begins with NUL
+    if not first_with_key then call('DEL', key, base .. ':last_turn:' .. band) end
   end
   for queue, tasks in pairs(count_deltas) do
     for task, states in pairs(tasks) do
       for state, by in pairs(states) do
-        local name = queue .. '\0' .. task .. '\0' .. state
-        local total = by ~= 0 and call('HINCRBY', COUNTS, name, by)
-        if total and total <= 0 then call('HDEL', COUNTS, name) end
-        if total and total < 0 then mark_damaged() end
+        if by ~= 0 then
+          local name = queue .. '\0' .. task .. '\0' .. state
+          local total = call('HINCRBY', COUNTS, name, by)
+          if total <= 0 then call('HDEL', COUNTS, name) end
+          if total < 0 then mark_damaged() end
+        end
       end
     end
   end

@@ -2,25 +2,36 @@
 
 local KEPT_ATTEMPTS = 100 -- snoozes and releases before this many latest attempts are deleted
 
--- Return a job and its packed form; nil if it does not exist.
+-- Return a job and its packed form; nil if it does not exist. If values were appended to a plain job, `job.parts` is the number
+-- of MessagePack values in the packed form, counting the array as one.
 local function load(id)
   local packed = job_cache[id]
   if packed == nil then packed = call('GET', job_key(id)) end
   if not packed then return nil end
   -- The values are read without the array's header, which is three times as fast: the table does not have to grow.
   local kind, high, low = packed:byte(1, 3)
-  local job = {cmsgpack.unpack(packed:sub(kind == 0xdc and 4 or 2))}
-  local last = kind == 0xdc and high * 256 + low or kind - 0x90
+  local last, values_at
+  if kind == 0xdc then -- an array whose length follows in two bytes
+    last, values_at = high * 256 + low, 4
+  else
+    last, values_at = kind - 0x90, 2
+  end
+  local job = {cmsgpack.unpack(packed:sub(values_at))}
   local claim, worker, claimed, finished, took, result, permits = unpack(job, last + 1, last + 7)
   if claim then
     for appended = last + 1, last + 8 do job[appended] = nil end
-    job[STATE], job[CLAIM], job[WORKER], job[CLAIMED], job.parts = 'running', claim, worker, claimed, 4
+    job[STATE], job[CLAIM], job[WORKER], job[CLAIMED] = 'running', claim, worker, claimed
+    job.parts = 4
   end
   if finished then
-    job[STATE], job[FINISHED], job[TOOK], job[RESULT], job.parts = 'succeeded', finished, took, result, 7
+    job[STATE], job[FINISHED], job[TOOK], job[RESULT] = 'succeeded', finished, took, result
     job[REASON], job[LOOKS] = nil, nil
+    job.parts = 7
   end
-  if permits then job[PERMITS], job.parts = permits, 9 end
+  if permits then
+    job[PERMITS] = permits
+    job.parts = 9
+  end
   return job, packed
 end
 
@@ -47,20 +58,22 @@ local function save(id, job)
   return packed
 end
 
--- For a plain job, return its packed task and queue and its number of claims; else nil.
+-- For a plain job, return its packed task and queue and its number of claims; else nil. This reads the MessagePack bytes of the
+-- first five fields, to avoid decoding the job.
 local function plain_header(packed)
-  local from = packed:byte() < 0xa0 and 2 or 4
+  local from = packed:byte() < 0xa0 and 2 or 4 -- after the array's header, which has one byte or three
   local at = from
-  for _ = 1, 2 do
+  for _ = 1, 2 do -- step over TASK and QUEUE
     local kind, length = packed:byte(at, at + 1)
-    if kind >= 0xa0 and kind <= 0xbf then
+    if kind >= 0xa0 and kind <= 0xbf then -- a string whose length is in its first byte
       at = at + 1 + kind - 0xa0
-    elseif kind == 0xd9 then
+    elseif kind == 0xd9 then -- a string whose length is in its second byte
       at = at + 2 + length
     else
       return nil
     end
   end
+  -- An integer below 0x80 takes one byte, which the next claim number must also do. 0xc3 is `true`.
   local claim, excused, plain = packed:byte(at, at + 2)
   if claim < 0x7f and excused < 0x80 and plain == 0xc3 then return packed:sub(from, at - 1), claim end
 end
@@ -87,9 +100,11 @@ local function job_reply(id, job, packed, bytes)
   local texts
   if job[ARGS] == true or job[CONTEXT] == true or job[RESULT] == true or job[REASON] == true or job[PROGRESS] == true then
     texts = call('HGETALL', texts_key(id))
-    for at = 1, bytes and #texts or 0, 2 do
-      local field = tonumber(texts[at])
-      if field == ARGS or field == CONTEXT or field == RESULT then texts[at + 1] = beginning(texts[at + 1], bytes) end
+    if bytes then
+      for at = 1, #texts, 2 do
+        local field = tonumber(texts[at])
+        if field == ARGS or field == CONTEXT or field == RESULT then texts[at + 1] = beginning(texts[at + 1], bytes) end
+      end
     end
   end
   return array(2 + (job.parts or 1)) .. pack(id, texts) .. packed
@@ -149,7 +164,8 @@ local COMPARED_IDS = 100
 -- highest one need not be the newest.
 function Debounce.newest(id, job)
   local task, key = job[TASK], job[DEBOUNCE_KEY]
-  local prefix, compared = key_member(key, ''), 0
+  local prefix = key_member(key, '')
+  local compared = 0
   local newest_id, newest = id, job
   local function compare(other_id)
     local other = load(other_id)
@@ -213,10 +229,14 @@ local function index_job(id, job)
   indexed[id] = true
   local state = job[STATE]
   count(job, 1)
-  if job[DEBOUNCE_KEY] then call((state == 'succeeded' or job[OUTDATED]) and 'SREM' or 'SADD', Debounce.set_key(job), id) end
-  if job[TASK_VERSION] then index_version(id, job, state ~= 'running' and not FINAL[state]) end
+  if job[DEBOUNCE_KEY] then
+    local leaves_set = state == 'succeeded' or job[OUTDATED]
+    call(leaves_set and 'SREM' or 'SADD', Debounce.set_key(job), id)
+  end
+  local waiting = state ~= 'running' and not FINAL[state]
+  if job[TASK_VERSION] then index_version(id, job, waiting) end
   if job[EXPIRES] and state ~= 'running' then add(EXPIRING, job[EXPIRES], id) end
-  if job[BATCH] and state ~= 'running' and not FINAL[state] then
+  if job[BATCH] and waiting then
     add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id)
   end
   if state == 'queued' or state == 'held' then Turns.join(Turns.band(job), job[FAIR], job[DUE], id) end
@@ -279,7 +299,10 @@ end
 -- Delete an unindexed job with its texts, attempts, logs and links. An unfinished job ends with this outcome, by default
 -- cancelled.
 local function delete_job(id, job, outcome, result, reason)
-  if not FINAL[job[STATE]] then Links.end_workflow(id, job, outcome or 'cancelled', result, outcome and reason or 'deleted') end
+  if not FINAL[job[STATE]] then
+    local end_reason = outcome and reason or 'deleted'
+    Links.end_workflow(id, job, outcome or 'cancelled', result, end_reason)
+  end
   if Links.is_halted(job) then Links.end_halt(id, job) end
   if outcome then
     Links.keep_outcome(id, job[TASK], outcome, result, reason)
@@ -296,7 +319,8 @@ local function delete_job(id, job, outcome, result, reason)
   drop_key(id, job)
   remove(ALL, id)
   job_cache[id], unsaved[id] = false, nil
-  if call('DEL', job_key(id), texts_key(id), attempts_key(id), logs_key(id)) > 1 then call('SREM', LOGGED, id) end
+  local deleted = call('DEL', job_key(id), texts_key(id), attempts_key(id), logs_key(id))
+  if deleted > 1 then call('SREM', LOGGED, id) end -- it had more than its own key, so it may have had logs
 end
 
 -- Clean up an id whose job key was deleted, and mark the store for repair.
@@ -307,15 +331,18 @@ local function drop_missing(id)
   mark_damaged()
 end
 
+-- Add an attempt's cause to the JSON object in CAUSES, which is edited as text.
 local function record_cause(id, claim, cause)
   local before = call('HGET', texts_key(id), CAUSES)
-  call('HSET', texts_key(id), CAUSES, (before and before:sub(1, -2) .. ',' or '{') .. '"' .. claim .. '":"' .. cause .. '"}')
+  local opening = before and before:sub(1, -2) .. ',' or '{'
+  call('HSET', texts_key(id), CAUSES, opening .. '"' .. claim .. '":"' .. cause .. '"}')
 end
 
 local function forget_cause(id, claim)
   local before = call('HGET', texts_key(id), CAUSES)
   if not before then return end
-  local others = (before:sub(2, -2) .. ','):gsub('"' .. claim .. '":"[^"]*",', '')
+  local entries = before:sub(2, -2) .. ',' -- without the braces, and each followed by a comma
+  local others = entries:gsub('"' .. claim .. '":"[^"]*",', '')
   if others == '' then
     call('HDEL', texts_key(id), CAUSES)
   else
@@ -323,17 +350,22 @@ local function forget_cause(id, claim)
   end
 end
 
+-- Fields of the record of an attempt.
+local ATTEMPT_CLAIM, ATTEMPT_ENDED_AT, ATTEMPT_OUTCOME = 1, 4, 5
+
 -- Record the outcome of an unsuccessful attempt. A snooze or release before the last 100 records is forgotten.
 local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
   if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
   local total = call('RPUSH', attempts_key(id), record(job[CLAIM], attempt, job[WORKER], now, outcome, took, kind, message, trace))
   if total > KEPT_ATTEMPTS then
-    local ended = cmsgpack.unpack(call('LRANGE', attempts_key(id), -KEPT_ATTEMPTS - 1, -KEPT_ATTEMPTS - 1)[1])[5]
-    if ended == 'snoozed' or ended == 'released' then -- users' ACLs may lack the commands that remove from a list
+    local older = call('LRANGE', attempts_key(id), -KEPT_ATTEMPTS - 1, -KEPT_ATTEMPTS - 1)[1]
+    local ended = cmsgpack.unpack(older)[ATTEMPT_OUTCOME]
+    if ended == 'snoozed' or ended == 'released' then
+      -- The list is written anew, because users' ACLs may lack the commands that remove from a list.
       local records = call('LRANGE', attempts_key(id), 0, -1)
       local forgotten = table.remove(records, #records - KEPT_ATTEMPTS)
-      forget_cause(id, cmsgpack.unpack(forgotten)[1])
+      forget_cause(id, cmsgpack.unpack(forgotten)[ATTEMPT_CLAIM])
       call('DEL', attempts_key(id))
       call_batched('RPUSH', attempts_key(id), records)
     end
@@ -357,14 +389,13 @@ end
 
 -- Cancel a job whose work its successor will do, unless it is running or has saved anything. Returns whether it was cancelled.
 function Debounce.supersede(id, job, successor)
-  local predecessor_field = Links.field('', 0)
   if job[STATE] == 'running' then return false end
   for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
     if Links.name(field) ~= '' then return false end
   end
   for _, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, -1)) do
-    local follower, field = member:sub(1, 32), member:sub(33)
-    local link = field ~= predecessor_field and Links.load(follower, field)
+    local follower, field = Links.split_follower(member)
+    local link = field ~= PREDECESSOR_FIELD and Links.load(follower, field)
     if link and not link[OUTCOME] then Links.redirect(follower, field, link, successor) end
   end
   job[SUPERSEDED_BY], job[OUTDATED] = canonical_id(successor), true
@@ -377,7 +408,8 @@ end
 local function requeue(id, job, reason, wait, listens)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)
-  job[WORKER], job[CLAIMED], job[LISTENING], job[WOKEN] = nil, nil, listens or nil, nil
+  job[WORKER], job[CLAIMED], job[WOKEN] = nil, nil, nil
+  job[LISTENING] = listens or nil
   if not job[AT_MOST_ONCE] then job[START_CLAIM] = nil end
   job[STATE] = wait and wait > 0 and 'scheduled' or 'queued'
   if wait then job[DUE] = now + math.max(wait, 0) end

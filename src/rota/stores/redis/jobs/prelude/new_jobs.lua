@@ -30,13 +30,18 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
   job[DEBOUNCE_KEY] = job[KEY]
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
   local due = math.min(new[DUE], job[MAX_DUE] or new[DUE])
-  job[DUE], job[EXACT] = due > now and due or math.min(due, job[DUE]), new[EXACT]
-  job[STATE] = due > now and 'scheduled' or 'queued'
+  if due > now then
+    job[STATE], job[DUE] = 'scheduled', due
+  else
+    job[STATE], job[DUE] = 'queued', math.min(due, job[DUE]) -- it keeps its position in the queue
+  end
+  job[EXACT] = new[EXACT]
   if waiting then Links.make_waiting(job) end
   job[EXPIRES] = expires and math.max(due, now) + expires or new[EXPIRES]
   for _, field in ipairs(replaced) do job[field] = new[field] end
-  job[REPLACED], job[EXCUSED], job[LOOKS], job[PARTITION] = (job[REPLACED] or 0) + 1, job[CLAIM], nil, nil
-  job[LOSSES], job[SPARED], job[TASK_VERSION] = nil, nil, nil
+  job[REPLACED] = (job[REPLACED] or 0) + 1
+  job[EXCUSED] = job[CLAIM]
+  job[LOOKS], job[PARTITION], job[LOSSES], job[SPARED], job[TASK_VERSION] = nil, nil, nil, nil, nil
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)
   set_text(id, job, REASON, nil)
@@ -61,18 +66,27 @@ local function add_one(new)
   local expires, expires_at, replace, max_delay, after, sequence, copied, key_for = unpack(new, 13, 20)
   if load(id) then return nil end
   local holder = lasting_holder(new)
-  if holder then return holder ~= id and holder or nil end
+  if holder == id then return nil end
+  if holder then return holder end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
   local job = {}
   for field, value in pairs(copied) do job[field] = value end
   if job[FAIR] then require_version(FAIR_SHARE_VERSION) end
-  job[TASK], job[QUEUE], job[CLAIM], job[EXCUSED], job[PRIORITY], job[MAX_ATTEMPTS] = task, queue, 0, 0, priority, max_attempts
-  job[CREATED], job[DUE], job[EXACT], job[KEY], job[KEY_WAITING] = now, run_at or now + delay, exact, key, key_waiting or nil
-  job[EXPIRES] = expires_at or expires and job[DUE] + expires
-  job[REPLACED], job[MAX_DUE] = replace and 0 or nil, max_delay and now + max_delay
+  job[TASK], job[QUEUE] = task, queue
+  job[CLAIM], job[EXCUSED] = 0, 0
+  job[PRIORITY], job[MAX_ATTEMPTS] = priority, max_attempts
+  job[CREATED] = now
+  job[DUE], job[EXACT] = run_at or now + delay, exact
+  job[KEY], job[KEY_WAITING] = key, key_waiting or nil
+  job[EXPIRES] = expires_at or (expires and job[DUE] + expires)
+  job[REPLACED] = replace and 0 or nil
+  job[MAX_DUE] = max_delay and now + max_delay
   job[DEBOUNCE_KEY] = replace and key or nil
   local taken = key_holder(job)
-  if taken and replace then taken = replace_holder(taken, job, replace, args, context, not expires_at and expires, max_delay) end
+  if taken and replace then
+    local expires_after = not expires_at and expires -- an absolute expiry time takes precedence
+    taken = replace_holder(taken, job, replace, args, context, expires_after, max_delay)
+  end
   if taken then return taken end
   set_text(id, job, ARGS, args)
   set_text(id, job, CONTEXT, context)

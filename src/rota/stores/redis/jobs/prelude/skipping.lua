@@ -69,7 +69,8 @@ end
 
 -- Return the number of levels at which a member ends one span and begins the next.
 function Skipping.height(member)
-  local hash, height, length = tonumber(redis.sha1hex(member):sub(1, 6), 16) + 1, 0, FIRST_LEVEL_STEP
+  local hash = tonumber(redis.sha1hex(member):sub(1, 6), 16) + 1 -- never 0, which every length divides
+  local height, length = 0, FIRST_LEVEL_STEP
   while hash % length == 0 do
     height = height + 1
     length = length * LEVEL_FACTOR
@@ -85,6 +86,7 @@ function Skipping.pass(key, filter, first)
     call('HSET', spans, level .. ':' .. from.member, cmsgpack.pack(to.member, to.rank - from.rank))
     if call('HEXISTS', spans, 'since') == 0 then call('HSET', spans, 'since', now) end
   end
+  -- Return the last entry of the remembered span that starts at `from`, unless the span's length has changed.
   local function end_of_span(level, from)
     local span = call('HGET', spans, level .. ':' .. from.member)
     if not span then return nil end
@@ -92,6 +94,7 @@ function Skipping.pass(key, filter, first)
     if call('ZRANK', key, member) == from.rank + length then return {member = member, rank = from.rank + length} end
   end
   local open = {} -- by level, the start of a span that is not yet remembered
+  -- Return the end of the longest valid span that starts at this entry, or else the next entry. Remembers the spans that end here.
   local function step_from(entry)
     local height = Skipping.height(entry.member)
     for level = 1, height do
@@ -151,8 +154,9 @@ function Skipping.scan(found, key, priority, filter, limit)
   local kept, rank = 0, 0
   while rank and kept < limit do
     local from = rank
-    local page, ids = call('ZRANGE', key, from, from + limit - kept - 1, 'WITHSCORES'), {}
+    local page = call('ZRANGE', key, from, from + limit - kept - 1, 'WITHSCORES')
     if #page == 0 then break end
+    local ids = {}
     for at = 1, #page, 2 do ids[#ids + 1] = page[at] end
     if from == 0 then fetch(ids) end
     while rank and rank < from + #ids do
@@ -170,7 +174,8 @@ end
 
 -- Return the first jobs of each queue. Also return the keys of the spans in the queues whose counters promise more jobs.
 function Skipping.scan_queues(queues, limit, filters)
-  local others, found, doubtful = Skipping.count_others(filters), {}, {}
+  local others = Skipping.count_others(filters)
+  local found, doubtful = {}, {}
   for _, queue in ipairs(queues) do
     local total, filter = others[queue] or 0, filters[queue]
     local left = math.min(limit, total)
@@ -181,8 +186,10 @@ function Skipping.scan_queues(queues, limit, filters)
       left = left - Skipping.scan(found, key, tonumber(priority), filter, left)
       if left == 0 then break end
     end
-    for _, priority in ipairs(left > 0 and priorities or {}) do
-      doubtful[#doubtful + 1] = Skipping.spans_key(waitlist_key('queued', queue, priority), filter)
+    if left > 0 then
+      for _, priority in ipairs(priorities) do
+        doubtful[#doubtful + 1] = Skipping.spans_key(waitlist_key('queued', queue, priority), filter)
+      end
     end
   end
   return found, doubtful

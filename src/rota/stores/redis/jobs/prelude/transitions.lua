@@ -9,9 +9,33 @@ local function cancel_job(id, job, reason)
   end
 end
 
--- A job that was already due keeps its position in the queue. Earlier attempts no longer count. With `fresh` it loses its
--- steps, and with `restart` a set of `names` and ranges of `items`, but not its `signals`. Call
--- `Dependencies.reopen_followers` afterwards.
+-- Delete the links that a retry makes a job forget; see `retry_job`. Returns the children that had not finished.
+local function forget_links(id, job, fresh, restart)
+  local arrivals, message_ids = Unread.arrivals(id)
+  if FINAL[job[STATE]] then Dependencies.drop_rejected(id) end
+  local children = {}
+  if restart then
+    local kept = {}
+    for _, each in ipairs(restart.signals) do
+      local old_name, new_name = each[1], each[2]
+      local signal = Links.load(id, Links.field(old_name, 1))
+      if signal and signal[OUTCOME] == 'succeeded' and not kept[new_name] then kept[new_name] = signal end
+    end
+    children = Dependencies.drop_steps(id, job, restart.names)
+    for name, signal in pairs(kept) do Links.add(id, name, 1, signal) end
+    Dependencies.clear_items(id, restart.items)
+  elseif fresh then
+    children = Dependencies.drop_steps(id, job)
+  elseif job[STATE] == 'succeeded' then
+    Dependencies.drop_steps(id, job)
+  end
+  Unread.release_ids(id, arrivals, message_ids)
+  return children
+end
+
+-- Queue a job again, unless it has finished and is outdated or another job has its key. A job that was already due keeps its
+-- position in the queue. Earlier attempts no longer count. With `fresh` the job loses its steps. With `restart` it loses a set
+-- of `names` and ranges of `items`, but not its `signals`. Call `Dependencies.reopen_followers` afterwards.
 local function retry_job(id, job, fresh, restart)
   local state, waiting = job[STATE], Links.is_waiting(job)
   if FINAL[state] then
@@ -23,38 +47,26 @@ local function retry_job(id, job, fresh, restart)
   end
   unindex_job(id, job)
   local children = {}
-  if job[LINKED] then
-    local arrivals, message_ids = Unread.arrivals(id)
-    if FINAL[state] then Dependencies.drop_rejected(id) end
-    if restart then
-      local kept = {}
-      for _, each in ipairs(restart.signals) do
-        local signal = Links.load(id, Links.field(each[1], 1))
-        if signal and signal[OUTCOME] == 'succeeded' then kept[each[2]] = kept[each[2]] or signal end
-      end
-      children = Dependencies.drop_steps(id, job, restart.names)
-      for name, signal in pairs(kept) do Links.add(id, name, 1, signal) end
-      Dependencies.clear_items(id, restart.items)
-    elseif fresh then
-      children = Dependencies.drop_steps(id, job)
-    elseif state == 'succeeded' then
-      Dependencies.drop_steps(id, job)
-    end
-    Unread.release_ids(id, arrivals, message_ids)
-  end
-  if job[TASK_VERSION] and (fresh or restart or state == 'succeeded') and not Links.has_steps(id) then job[TASK_VERSION] = nil end
+  if job[LINKED] then children = forget_links(id, job, fresh, restart) end
+  local starts_over = fresh or restart or state == 'succeeded'
+  if job[TASK_VERSION] and starts_over and not Links.has_steps(id) then job[TASK_VERSION] = nil end
   waiting = waiting and job[WAITS] ~= nil
   if not waiting then job[NOT_BEFORE], job[LISTENING] = nil, nil end
   if FINAL[state] then
     Links.keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
-    if not was_retried[id] then retried_jobs[#retried_jobs + 1], was_retried[id] = id, true end
+    if not was_retried[id] then
+      retried_jobs[#retried_jobs + 1] = id
+      was_retried[id] = true
+    end
     set_text(id, job, RESULT, nil)
     set_text(id, job, PROGRESS, nil)
     job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK], job[CANCELLED_BY] = nil, nil, nil, nil, nil
     waiting = (job[LINKED] or job[SEQUENCE]) and Dependencies.link_again(id, job)
   end
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end
-  job[STATE], job[EXCUSED], job[LOOKS], job[LOSSES], job[SPARED] = 'queued', job[CLAIM], nil, nil, nil
+  job[STATE] = 'queued'
+  job[EXCUSED] = job[CLAIM]
+  job[LOOKS], job[LOSSES], job[SPARED] = nil, nil, nil
   if waiting then Links.make_waiting(job) end
   index_job(id, job)
   save(id, job)

@@ -30,27 +30,34 @@ local function sift_down(heap, at)
     local child = 2 * at
     if child < size and sorts_before(heap[child + 1], heap[child]) then child = child + 1 end
     if not sorts_before(heap[child], cursor) then break end
-    heap[at], at = heap[child], child
+    heap[at] = heap[child]
+    at = child
   end
   heap[at] = cursor
 end
 
 -- Move a cursor to the next id of its waitlist, and return whether there is one. Each read is as long as all before it, so that
 -- a waitlist costs in proportion to what is taken from it.
+-- A cursor has its current id `head` and that job's `due` time, the last `page` of ids and scores that was read, the number of
+-- ids that this read asked for (`step`), the index of the current score in the page (`at`), and the number of ids `taken`.
 local function advance_cursor(cursor, wanted)
-  cursor.at, cursor.taken = cursor.at + 2, cursor.taken + 1
-  if cursor.at > #cursor.ids then
-    if #cursor.ids < 2 * cursor.step or wanted == 0 then return false end
+  cursor.at = cursor.at + 2
+  cursor.taken = cursor.taken + 1
+  if cursor.at > #cursor.page then
+    local was_last_page = #cursor.page < 2 * cursor.step
+    if was_last_page or wanted == 0 then return false end
     cursor.step = math.min(math.max(cursor.taken, 8), wanted)
-    cursor.ids, cursor.at = call('ZRANGE', cursor.key, cursor.taken, cursor.taken + cursor.step - 1, 'WITHSCORES'), 2
+    cursor.page = call('ZRANGE', cursor.key, cursor.taken, cursor.taken + cursor.step - 1, 'WITHSCORES')
+    cursor.at = 2
   end
-  cursor.head, cursor.due = cursor.ids[cursor.at - 1], tonumber(cursor.ids[cursor.at])
+  cursor.head, cursor.due = cursor.page[cursor.at - 1], tonumber(cursor.page[cursor.at])
   return cursor.head ~= nil
 end
 
 -- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries.
 local function merge_waitlists(ids, taken, kind, names, priority, limit)
-  local heap, prefix = {}, base .. ':' .. kind .. ':' .. priority .. ':'
+  local prefix = base .. ':' .. kind .. ':' .. priority .. ':'
+  local heap = {}
   for _, name in ipairs(names) do
     local first = call('ZRANGE', prefix .. name, '0', '0', 'WITHSCORES')
     if first[1] then heap[#heap + 1] = {head = first[1], due = tonumber(first[2]), name = name} end
@@ -60,7 +67,8 @@ local function merge_waitlists(ids, taken, kind, names, priority, limit)
     local cursor = heap[1]
     if not cursor.key then
       cursor.key = waitlist_key(kind, cursor.name, priority)
-      cursor.ids, cursor.at, cursor.step, cursor.taken = {}, 0, 0, 0
+      cursor.page = {}
+      cursor.at, cursor.step, cursor.taken = 0, 0, 0
     end
     ids[#ids + 1] = cursor.head
     taken[cursor.key] = cursor.taken + 1
@@ -75,7 +83,9 @@ end
 -- Return the first `limit` ids of the named waitlists in claim order, and how many came from each key. Removes nothing.
 local function peek_waitlists(kind, names, limit)
   flush()
-  local levels, priorities, prefix = {}, {}, base .. ':' .. kind .. ':priorities:'
+  local prefix = base .. ':' .. kind .. ':priorities:'
+  local levels = {} -- by priority, the names that have jobs of it
+  local priorities = {}
   for _, name in ipairs(names) do
     for _, priority in ipairs(call('ZRANGE', prefix .. name, '0', '-1')) do
       if not levels[priority] then

@@ -22,7 +22,10 @@ end
 -- Return the id of the job that holds a key. An expired key still stops a repeated insert of its own job, `new_id`.
 function Lasting.holder(task, key, new_id)
   local _, id, expires_at = Lasting.find(task, key)
-  return id and (not expires_at or expires_at > now or id == new_id) and id or nil
+  if not id then return nil end
+  local is_expired = expires_at and expires_at <= now
+  if is_expired and id ~= new_id then return nil end
+  return id
 end
 
 function Lasting.delete(member)
@@ -40,6 +43,9 @@ function Lasting.put(task, key, id, created_at, expires_at, digest, jobs)
   call('ZADD', LASTING_KEYS, 0, member)
   if expires_at then call('ZADD', LASTING_EXPIRY, expires_at, member) end
 end
+
+-- Fields of what `Lasting.request` returns. The id is that of the request's first job.
+local REQUEST_ID, REQUEST_EXPIRES_AT, REQUEST_JOBS = 3, 5, 7
 
 -- Return the key of a request from its member, as the arguments of `Lasting.put`. Returns nothing for a unique key.
 function Lasting.request(member)

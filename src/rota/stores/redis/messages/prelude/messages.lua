@@ -2,17 +2,22 @@
 
 local Messages = {}
 
--- Append a message to an unfinished job's inbox, and wake the job. Its id and its envelope get its arrival. Returns a `Posted`.
+-- Append a message to an unfinished job's inbox, and wake the job. Returns a `Posted`. `posted` is the name of the link that
+-- records the message's id, if it has one. That link and the envelope's get the same arrival as the message.
 function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   if posted and Links.load(id, Links.field(posted, 1)) then return 'duplicate' end
   local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last', inbox .. '\0size'))
   if (size or 0) + #value + MESSAGE_SIZE > max_size then return 'full' end
   require_version(SIGNALS_VERSION)
-  local n, message = (last or 0) + 1, Links.arriving(id, value)
-  local function beside(result) return {nil, false, false, 'succeeded', result, message[LINK_REASON]} end
-  if posted then Links.add(id, posted, 1, beside(envelope and cjson.encode({envelope.id_key, envelope.job.id}))) end
+  local n = (last or 0) + 1
+  local message = Links.arriving(id, value)
+  local function with_same_arrival(result) return {nil, false, false, 'succeeded', result, message[LINK_REASON]} end
+  if posted then
+    local lasting_key = envelope and cjson.encode({envelope.id_key, envelope.job.id}) -- for `Unread.release_ids`
+    Links.add(id, posted, 1, with_same_arrival(lasting_key))
+  end
   Links.add(id, inbox, n, message)
-  if envelope then Links.add(id, Unread.envelopes_name(inbox), n, beside(envelope.text)) end
+  if envelope then Links.add(id, Unread.envelopes_name(inbox), n, with_same_arrival(envelope.text)) end
   job[LINKED] = true
   Settle.wake(id, job)
   save(id, job)
@@ -22,10 +27,16 @@ end
 -- Add the job of an envelope, unless another holds its key. Returns the id of that one.
 function Messages.start(envelope)
   local new, copied = envelope.job, {}
+  -- The loader fills this table with `records.OPTIONS`: the number of each option's field, by its name.
   for name, field in pairs({--[[OPTIONS]]}) do copied[field] = new[name] or nil end
   local holder = add_one({
-    envelope.id, new.task, new.queue, new.args, new.priority, new.run_at, new.delay, new.max_attempts, new.key, false, new.context,
-    nil, new.expires, new.expires_at, nil, nil, nil, nil, copied,
+    envelope.id, new.task, new.queue, new.args, new.priority, new.run_at, new.delay, new.max_attempts, new.key,
+    false, -- key_waiting
+    new.context,
+    nil, -- exact
+    new.expires, new.expires_at,
+    nil, nil, nil, nil, -- replace, max_delay, after, sequence
+    copied,
   })
   flush()
   return holder
@@ -39,10 +50,10 @@ end
 
 -- Give what `Unread.take` has returned to the key's next job. A new job gets the links as they are.
 function Messages.hand_over(taken)
-  local first = Unread.decode(taken.first[2])
-  if load(first.id) or Messages.start(first) then
-    table.sort(taken.envelopes, function (one, other) return one[1] < other[1] end)
-    for _, each in ipairs(taken.envelopes) do Messages.deliver(Unread.decode(each[2]), math.huge) end
+  local first = Unread.decode(taken.first.text)
+  if load(first.id) or Messages.start(first) then -- no new job was added, so the messages are posted one by one
+    table.sort(taken.envelopes, function (one, other) return one.arrival < other.arrival end)
+    for _, each in ipairs(taken.envelopes) do Messages.deliver(Unread.decode(each.text), math.huge) end
     return
   end
   local job = load(first.id)

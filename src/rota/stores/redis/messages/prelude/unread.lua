@@ -21,22 +21,33 @@ function Unread.decode(text)
       if value == cjson.null then fields[name] = nil end
     end
   end
-  envelope.text, envelope.id = text, envelope.job.id:gsub('-', '')
+  envelope.text = text
+  envelope.id = envelope.job.id:gsub('-', '')
   return envelope
+end
+
+-- If this field of a job's link counters is the `last` of an inbox's envelopes, return the name of that inbox.
+function Unread.inbox_of(field)
+  local ending = ENVELOPE .. '\0last'
+  if field:sub(-#ending) ~= ending then return nil end
+  return field:sub(1, -#ending - 1) .. INBOX
 end
 
 -- Return a job's envelopes, oldest first, each with the number `n` of its message.
 function Unread.envelopes(id)
   local counts, found = Links.counts_key(id), {}
   for _, field in ipairs(call('HKEYS', counts)) do
-    if field:sub(-#ENVELOPE - 5) == ENVELOPE .. '\0last' then
+    local inbox = Unread.inbox_of(field)
+    if inbox then
       local name = Links.name(field)
-      local first, last = unpack(call('HMGET', counts, name:sub(1, -#ENVELOPE - 1) .. INBOX .. '\0first', field))
+      local first, last = unpack(call('HMGET', counts, inbox .. '\0first', field))
       for n = tonumber(first) or 1, tonumber(last) do
         local link = Links.load(id, Links.field(name, n))
         if link then
           local envelope = Unread.decode(link[LINK_RESULT])
-          envelope.n, envelope.arrival, found[#found + 1] = n, Links.arrival(link), envelope
+          envelope.n = n
+          envelope.arrival = Links.arrival(link)
+          found[#found + 1] = envelope
         end
       end
     end
@@ -47,34 +58,51 @@ end
 
 -- Remove a job's unread messages that were posted to its key, without decoding their envelopes. The one that started the job
 -- stays, or it could start jobs forever. Returns nil if there are none. Otherwise the result has the `links` as fields and values,
--- the `counts` for them, the `envelopes` as [arrival, text], and the `first` of those.
+-- the `counts` for them, the `envelopes` with their `arrival` and `text`, and the `first` of those.
 function Unread.take(id)
   local inboxes, counts = {}, Links.counts_key(id)
   for _, field in ipairs(call('HKEYS', counts)) do
-    if field:sub(-#ENVELOPE - 5) == ENVELOPE .. '\0last' then inboxes[#inboxes + 1] = field:sub(1, -#ENVELOPE - 6) .. INBOX end
+    local inbox = Unread.inbox_of(field)
+    if inbox then inboxes[#inboxes + 1] = inbox end
   end
   if #inboxes == 0 then return nil end
-  local all, stored = call('HGETALL', Links.key(id)), {}
+  local all = call('HGETALL', Links.key(id))
+  local stored = {} -- the packed links, by field
   for at = 1, #all, 2 do stored[all[at]] = all[at + 1] end
-  local taken, fields, arrivals, latest, ids = {links = {}, counts = {}, envelopes = {}}, {}, {}, 0, 0
+  local taken = {links = {}, counts = {}, envelopes = {}}
+  local fields = {} -- of the links that are taken
+  local arrivals = {} -- the set of the taken messages' arrivals, as digits
+  local latest = 0
   local function take(field)
-    fields[#fields + 1], taken.links[#taken.links + 1], taken.links[#taken.links + 2] = field, field, stored[field]
+    fields[#fields + 1] = field
+    taken.links[#taken.links + 1] = field
+    taken.links[#taken.links + 1] = stored[field]
   end
-  local function count(field, value) taken.counts[#taken.counts + 1], taken.counts[#taken.counts + 2] = field, value end
+  local function count(field, value)
+    taken.counts[#taken.counts + 1] = field
+    taken.counts[#taken.counts + 1] = value
+  end
   for _, inbox in ipairs(inboxes) do
-    local name, size, lowest, highest = Unread.envelopes_name(inbox), 0, nil, nil
+    local name = Unread.envelopes_name(inbox)
+    local size = 0
+    local lowest, highest -- the numbers of the messages that are taken
     local first, last = unpack(call('HMGET', counts, inbox .. '\0first', name .. '\0last'))
     for n = tonumber(first) or 1, tonumber(last) do
-      local number = '\0' .. n
-      local link = stored[name .. number] and cmsgpack.unpack(stored[name .. number])
+      local envelope_field, message_field = Links.field(name, n), Links.field(inbox, n)
+      local link = stored[envelope_field] and cmsgpack.unpack(stored[envelope_field])
+      -- The message that started the job comes first, so no envelope is decoded once one has been taken.
       if link and (lowest or Unread.decode(link[LINK_RESULT]).id ~= id) then
-        local envelope = {Links.arrival(link), link[LINK_RESULT]}
-        if not taken.first or envelope[1] < taken.first[1] then taken.first = envelope end
-        taken.envelopes[#taken.envelopes + 1], arrivals[link[LINK_REASON]] = envelope, true
-        size = size + #cmsgpack.unpack(stored[inbox .. number])[LINK_RESULT] + MESSAGE_SIZE
-        lowest, highest, latest = lowest or n, n, math.max(latest, envelope[1])
-        take(name .. number)
-        take(inbox .. number)
+        local envelope = {arrival = Links.arrival(link), text = link[LINK_RESULT]}
+        if not taken.first or envelope.arrival < taken.first.arrival then taken.first = envelope end
+        taken.envelopes[#taken.envelopes + 1] = envelope
+        arrivals[link[LINK_REASON]] = true
+        latest = math.max(latest, envelope.arrival)
+        local message = cmsgpack.unpack(stored[message_field])
+        size = size + #message[LINK_RESULT] + MESSAGE_SIZE
+        lowest = lowest or n
+        highest = n
+        take(envelope_field)
+        take(message_field)
       end
     end
     if lowest then
@@ -86,9 +114,12 @@ function Unread.take(id)
     end
   end
   if not taken.first then return nil end
+  -- The link that records a message's id has the message's arrival, and is taken with it.
+  local ids = 0
   for at = 1, #all, 2 do
-    if all[at]:sub(1, #POSTED) == POSTED and arrivals[cmsgpack.unpack(all[at + 1])[LINK_REASON] or ''] then
-      take(all[at])
+    local field, packed = all[at], all[at + 1]
+    if field:sub(1, #POSTED) == POSTED and arrivals[cmsgpack.unpack(packed)[LINK_REASON] or ''] then
+      take(field)
       ids = ids + 1
     end
   end
@@ -135,7 +166,11 @@ function Unread.release_ids(id, had, ids)
     if had[Links.arrival(link)] and not has[Links.arrival(link)] then
       if call('HDEL', Links.key(id), field) == 1 then call('HINCRBY', Links.counts_key(id), POSTED .. '\0count', -1) end
       local lasting = link[LINK_RESULT] and cjson.decode(link[LINK_RESULT])
-      if lasting then Unread.release_id(lasting[1], (lasting[2]:gsub('-', ''))) end
+      if lasting then
+        local id_key, job_id = lasting[1], lasting[2]
+        local compact_id = job_id:gsub('-', '')
+        Unread.release_id(id_key, compact_id)
+      end
     end
   end
 end

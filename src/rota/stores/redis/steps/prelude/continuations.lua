@@ -3,7 +3,8 @@
 -- Delete the links with this name.
 local function delete_name(id, name)
   local counts = Links.counts_key(id)
-  for n = 0, tonumber(call('HGET', counts, name .. '\0last')) or 0 do
+  local last = tonumber(call('HGET', counts, name .. '\0last')) or 0
+  for n = 0, last do
     local field = Links.field(name, n)
     local link = Links.load(id, field)
     if link then
@@ -19,8 +20,9 @@ local function continue_job(id, job, continuation)
   local args, names, signals, streams, mark, version = unpack(continuation, 1, 6)
   local counts, kept = Links.counts_key(id), {}
   for _, each in ipairs(signals) do
-    local signal = Links.load(id, Links.field(each[1], 1))
-    if signal and signal[OUTCOME] == 'succeeded' then kept[each[2]] = signal end
+    local old_name, new_name = each[1], each[2]
+    local signal = Links.load(id, Links.field(old_name, 1))
+    if signal and signal[OUTCOME] == 'succeeded' then kept[new_name] = signal end
   end
   for _, field in ipairs(call('HKEYS', counts)) do
     if field:sub(-6) == '\0order' then delete_name(id, Links.name(field)) end
@@ -29,7 +31,8 @@ local function continue_job(id, job, continuation)
   for name, signal in pairs(kept) do Links.add(id, name, 1, signal) end
   for _, each in ipairs(streams) do
     local name, last = each[1], each[2]
-    for n = tonumber(call('HGET', counts, name .. '\0first')) or 1, last - 1 do call('HDEL', Links.key(id), Links.field(name, n)) end
+    local first = tonumber(call('HGET', counts, name .. '\0first')) or 1
+    for n = first, last - 1 do call('HDEL', Links.key(id), Links.field(name, n)) end
     Dependencies.clear_items(id, {{name, last, last}})
     call('HSET', counts, name .. '\0first', last)
   end
@@ -38,5 +41,7 @@ local function continue_job(id, job, continuation)
   call('HDEL', texts_key(id), CAUSES)
   set_text(id, job, ARGS, args)
   set_text(id, job, PROGRESS, nil)
-  job[EXCUSED], job[LOSSES], job[SPARED], job[WAITS], job[TASK_VERSION] = job[CLAIM] - 1, nil, nil, nil, version
+  job[EXCUSED] = job[CLAIM] - 1
+  job[LOSSES], job[SPARED], job[WAITS] = nil, nil, nil
+  job[TASK_VERSION] = version
 end
