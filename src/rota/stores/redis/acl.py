@@ -23,11 +23,11 @@ _COMMANDS_BY_ARITY = (
 def check(client: Client) -> None:
     """Raise `StoreError` listing the denied commands. They are queued in a transaction that is never executed."""
     key = client.key("ring")
-    probes = {
-        name: command(name.encode(), key, *(b"1", key)[:arity])
-        for arity, names in enumerate(_COMMANDS_BY_ARITY)
-        for name in names.split()
-    }
+    probes = {}
+    for arity, names in enumerate(_COMMANDS_BY_ARITY):
+        arguments = (b"1", key)[:arity]  # dummies that also suit ZUNIONSTORE, which takes a number of keys and a key
+        for name in names.split():
+            probes[name] = command(name.encode(), key, *arguments)
     if client.connections.cluster is not None:
         del probes["publish"], probes["subscribe"]
         probes["spublish"] = command(b"SPUBLISH", key, b"")

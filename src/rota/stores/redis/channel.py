@@ -23,6 +23,9 @@ _OFFER_REFRESH = 4.0
 _SUBSCRIBE_DELAY = 1.0
 """Seconds between tries of a subscription that a full server has refused."""
 
+_KEEP_OFFER, _WITHDRAW_OFFER = True, False
+"""What `finish_and_claim.lua` takes in place of a new offer."""
+
 _DECLINED_REASON = "its worker had stopped claiming"
 _NOTHING = FinishResult(frozenset(), [])
 
@@ -50,7 +53,9 @@ class Offer(Struct, frozen=True):
     def of(cls, ask: ClaimRequest) -> Offer:
         queues = [queue for queue in ask.queues if queue not in ask.skip_tasks]
         terms = ask.plain_only
-        return cls(ask.worker, queues, ask.skip_paused, *((None, {}) if terms is None else (terms.tasks, terms.deliverable)))
+        if terms is None:
+            return cls(ask.worker, queues, ask.skip_paused, limited=None, deliverable={})
+        return cls(ask.worker, queues, ask.skip_paused, terms.tasks, terms.deliverable)
 
     @property
     def arguments(self) -> tuple[object, ...]:
@@ -126,7 +131,7 @@ class RedisChannel:
         if self._subscribed_worker != offer.worker or self._delivered:
             self.post(offer.worker, ends)
         elif self._stands(offer):
-            self._send(offer.worker, ends, finish_arguments(offer.worker, ends, None, True))
+            self._send(offer.worker, ends, finish_arguments(offer.worker, ends, None, _KEEP_OFFER))
         else:
             self._send(offer.worker, ends, finish_arguments(offer.worker, ends, None, offer.arguments))
             self._offered, self._offered_at = offer, monotonic()
@@ -253,9 +258,11 @@ class RedisChannel:
         """Add the jobs delivered to this worker id. Jobs for an earlier id are dropped: their lease has expired."""
         if not self._delivered:
             return result
-        own, self._delivered = [(job, permits) for owner, job, permits in self._delivered if owner == worker], []
+        own = [(job, permits) for owner, job, permits in self._delivered if owner == worker]
+        self._delivered = []
         places = {job.id: permits for job, permits in own if permits}
-        return replace(result, claimed=[*(job for job, _ in own), *result.claimed], places={**places, **result.places})
+        claimed = [job for job, _ in own]
+        return replace(result, claimed=[*claimed, *result.claimed], places={**places, **result.places})
 
     def _resend(self, request: PendingRequest) -> object:
         """Load the script and resend the request on a connection with no pending replies. Return the reply."""
@@ -266,16 +273,30 @@ class RedisChannel:
 
 
 def finish_arguments(
-    worker: str, ends: Sequence[Completion], ask: ClaimRequest | None, offer: bool | tuple[object, ...] = False
+    worker: str, ends: Sequence[Completion], ask: ClaimRequest | None, offer: bool | tuple[object, ...] = _WITHDRAW_OFFER
 ) -> tuple[object, ...]:
     """Return the arguments of `finish_and_claim.lua`. A claim withdraws the worker's offer."""
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
+    successes, other_ends = records.encode_completions(ends)
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
-        return worker, *records.encode_completions(ends), (), 0, cooldowns, None, False, None, None, offer
-    handover = None if ask.handover is None else (ask.handover.names, ask.handover.limits)
-    plain_only = None if ask.plain_only is None else astuple(ask.plain_only)
-    claim = (list(dict.fromkeys(ask.queues)), ask.limit, cooldowns, ask.max_bytes, ask.skip_paused)
-    return worker, *records.encode_completions(ends), *claim, handover, ask.skip_tasks or None, False, plain_only
+        queues: Sequence[str] = ()
+        limit, skip_paused = 0, False
+        max_bytes = handover = skip_tasks = None
+        return worker, successes, other_ends, queues, limit, cooldowns, max_bytes, skip_paused, handover, skip_tasks, offer
+    return (
+        worker,
+        successes,
+        other_ends,
+        list(dict.fromkeys(ask.queues)),
+        ask.limit,
+        cooldowns,
+        ask.max_bytes,
+        ask.skip_paused,
+        None if ask.handover is None else (ask.handover.names, ask.handover.limits),
+        ask.skip_tasks or None,
+        _WITHDRAW_OFFER,
+        None if ask.plain_only is None else astuple(ask.plain_only),
+    )
 
 
 def finish_result(ends: Sequence[Completion], reply: object) -> FinishResult:
@@ -285,5 +306,6 @@ def finish_result(ends: Sequence[Completion], reply: object) -> FinishResult:
     counted = frozenset(end.id for end in ends)
     claimed = [records.claimed(each) for each in found.claimed]
     permits: dict[str, Permits] = {job.id: (partition,) for job, partition in zip(claimed, found.partitions, strict=False)}
-    counted = counted.difference(map(records.canonical_id, found.stale)) if found.stale else counted
+    if found.stale:
+        counted = counted.difference(map(records.canonical_id, found.stale))
     return FinishResult(counted, claimed, permits, found.promote, found.needs_admit, found.next_in)

@@ -61,15 +61,20 @@ class Cluster:
             return self._find_owner(known, open_node)
         except _Unrecognized as changed:
             # Most nodes were removed or replaced. If none is left, the cluster was rebuilt, and only a seed can lead to it.
-            ranked = [((len(each.ids & known.ids), each.nodes[0] in self._seeds), each) for each in changed.reports]
-            rank, closest = max(ranked, key=lambda pair: pair[0])
-            if not any(rank):
+            closest = max(changed.reports, key=lambda report: self._closeness(report, known))
+            shared_ids, is_seed = self._closeness(closest, known)
+            if not shared_ids and not is_seed:
                 raise
         return self._find_owner(closest, open_node)
 
+    def _closeness(self, report: _Members, known: _Members) -> tuple[int, bool]:
+        """Return how many of the known ids a node has reported, and whether that node is a seed."""
+        return len(report.ids & known.ids), report.nodes[0] in self._seeds
+
     def _find_owner(self, known: _Members, open_node: Callable[[Node], Connection]) -> Connection:
         """Follow only nodes whose cluster has most of the known ids. One is too few: a node keeps its id in `CLUSTER RESET`."""
-        untried, expected = [*known.nodes, *self._seeds], known.ids
+        untried = [*known.nodes, *self._seeds]
+        expected = known.ids
         errors: dict[Node, redis.RedisError] = {}
         strangers: list[_Members] = []
         owner: Node | None = None
@@ -87,14 +92,17 @@ class Cluster:
                         strangers.append(members)
                         raise redis.ConnectionError(_other_cluster(node))
                     recognized = True
-                    redirect = self._redirect(connection, served := _range_of(self._prefix, ranges))
+                    served = _range_of(self._prefix, ranges)
+                    redirect = self._redirect(connection, served)
                     self._known = members
                     if redirect is None or served is None:
                         unless_owner.pop_all()
                         return connection
                 # The other nodes would name the same owner, but a seed may reach it by a better address.
-                errors[node], owner = redirect, served.primary
-                untried, expected = [owner, *self._seeds], frozenset(served.ids[:1])
+                errors[node] = redirect
+                owner = served.primary
+                untried = [owner, *self._seeds]
+                expected = frozenset(served.ids[:1])  # the owner's id
             except redis.RedisError as error:
                 errors[node] = error
         if strangers and not recognized:
@@ -136,16 +144,20 @@ class Cluster:
         ranges = []
         for first, last, *entries in reply:
             primary, *replicas = (self._node(entry, connection.node[0]) for entry in entries)
-            ranges.append(SlotRange(range(first, last + 1), primary, replicas, [entry[2] for entry in entries]))
+            ids = [id for _, _, id, *_ in entries]
+            ranges.append(SlotRange(range(first, last + 1), primary, replicas, ids))
         return ranges
 
     def _node(self, entry: list[Any], asked_host: str) -> Node:
         """Return the address of a node in `CLUSTER SLOTS`: [endpoint, port, id, other names]."""
-        names = dict(zip(entry[3][::2], entry[3][1::2], strict=True)) if len(entry) > 3 else {}
-        host = (self._encrypts and names.get(b"hostname")) or entry[0]  # certificates are usually issued for names
+        host, port = entry[:2]
+        other_names = entry[3] if len(entry) > 3 else []  # a flat list of kinds and names, since Redis 7
+        names = dict(zip(other_names[::2], other_names[1::2], strict=True))
+        if self._encrypts and names.get(b"hostname"):  # certificates are usually issued for names
+            host = names[b"hostname"]
         if host == b"?":  # the cluster prefers host names, and this node has none
             host = names.get(b"ip")
-        return host.decode() if host else asked_host, entry[1]
+        return host.decode() if host else asked_host, port
 
 
 class _Unrecognized(redis.ConnectionError):
@@ -171,4 +183,5 @@ def _range_of(prefix: str, ranges: Sequence[SlotRange]) -> SlotRange | None:
 
 
 def _primary_of(prefix: str, ranges: Sequence[SlotRange]) -> Node | None:
-    return None if (served := _range_of(prefix, ranges)) is None else served.primary
+    served = _range_of(prefix, ranges)
+    return None if served is None else served.primary

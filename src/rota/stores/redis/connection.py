@@ -118,7 +118,9 @@ class Connection:
     def is_healthy(self) -> bool:
         """Whether the connection is still open and has no unexpected data to read."""
         try:
-            return not self.ready if self._poll is None else not (self.closed or self._poll.poll(0))
+            if self._poll is None:
+                return not self.ready
+            return not (self.closed or self._poll.poll(0))
         except redis.RedisError:
             return False
 

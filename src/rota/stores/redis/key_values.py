@@ -25,7 +25,8 @@ class RedisKeyValues:
         return list(self._send(b"MGET", *map(self._key, keys))) if keys else []
 
     def set(self, key: str, value: bytes, keep: float | None) -> None:
-        self._write("SET", key, value, () if keep is None else ("EX", str(math.ceil(keep))))
+        options = [] if keep is None else ["EX", str(math.ceil(keep))]
+        self._write("SET", key, value, options)
 
     def add(self, key: str, value: bytes, keep: float) -> bool:
         return self._write("SET", key, value, ("NX", "PX", str(math.ceil(keep * 1000)))) is not None
@@ -43,9 +44,11 @@ class RedisKeyValues:
         prefix = self._key("")
         pattern = re.sub(rb"[][*?\\]", rb"\\\g<0>", prefix) + b"*"
         for key in self._scan(pattern):
-            left = int(self._send(b"PTTL", key))
-            if (value := self._send(b"GET", key)) is not None:
-                yield key.removeprefix(prefix).decode(), value, None if left == -1 else max(left, 1) / 1000
+            millis_left = int(self._send(b"PTTL", key))  # -1 for a key that never expires
+            value = self._send(b"GET", key)
+            if value is not None:
+                keep = None if millis_left == -1 else max(millis_left, 1) / 1000
+                yield key.removeprefix(prefix).decode(), value, keep
 
     def _scan(self, pattern: bytes) -> Iterator[bytes]:
         """Yield the matching keys. A cursor is valid only on one node, so this raises if the store moves meanwhile."""

@@ -74,7 +74,9 @@ class Connections:
         `ASK` is never followed: a script declares only the base key, so the target would run it on part of the store.
         A connection may still lead to the server that was the primary before a failover. A new one gets one try.
         """
-        deadline, delay, reconnected = None, _MIN_REDIRECT_DELAY, False
+        deadline = None
+        delay = _MIN_REDIRECT_DELAY
+        reconnected = False
         while True:
             try:
                 with PooledConnection(self) as connection:
@@ -152,9 +154,12 @@ class Connections:
 
         A node that a cluster has announced may show the certificate of a host in the URL instead of its own.
         """
-        hosts = () if self.cluster is None or node in self._address.hosts else (host for host, _ in self._address.hosts)
+        # The names to verify, in order: the one that worked before, the node's own (`None`), and the hosts of the URL.
+        names = [self._certified_as.get(node), None]
+        if self.cluster is not None and node not in self._address.hosts:
+            names += [host for host, _ in self._address.hosts]
         mismatches = []
-        for host in dict.fromkeys([self._certified_as.get(node), None, *hosts]):
+        for host in dict.fromkeys(names):
             try:
                 connection = self._open_as(node, host)
             except redis.ConnectionError as error:

@@ -19,7 +19,7 @@ _links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, s
 
 
 class RedisPreviews:
-    """Jobs keep more than `length` characters of each value, and links more than `PREVIEW_LENGTH`."""
+    """Reads previews. A value that is cut still has more than `length` characters, or in a link more than `PREVIEW_LENGTH`."""
 
     def __init__(self, client: Client, length: int = PREVIEW_LENGTH) -> None:
         self._client = client
@@ -49,9 +49,8 @@ def _bytes_for(length: int) -> int:
 
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
     for batch in batched(places, min(step, _PER_SCRIPT)):
-        for at, parent, strict, output, outcome, result, last in _links(
-            client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
-        ):
+        reply = client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
+        for at, parent, strict, output, outcome, result, last in _links(reply):
             reason, arrival = links.reason_and_arrival(parent, last)
             name, n = batch[at]
             yield Link(job, name, n, parent and records.canonical_id(parent), strict, output, outcome, result, reason, arrival)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from operator import attrgetter, itemgetter
-from typing import Any, assert_never, cast, get_args, get_type_hints
+from typing import Any, NamedTuple, assert_never, get_args, get_type_hints
 
 from msgspec import Struct, convert, json, msgpack
 from msgspec.structs import replace
@@ -112,6 +112,27 @@ class JobReply(Struct, array_like=True, frozen=True, gc=False):
     permits: list[tuple[str, str]] | None = None
 
 
+class _Registered(NamedTuple):
+    """A worker in the reply of `workers.lua`."""
+
+    id: str
+    row: list[Any]
+    """The values of `_Worker`, and any that a later release has appended."""
+    lease_until: Micros
+    asleep: bool
+    limits: list[tuple[str, str]] | None
+    records_starts: bool
+    excluded: list[str]
+    task_versions: dict[str, int] | None
+    fault: str | None
+    retentions: str
+    """As JSON."""
+    requests: tuple[bool, str | None, bool]
+    """[takes requests, request, quiet]"""
+    queue_slots: dict[str, int] | None
+    supervisor: str | None
+
+
 Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
@@ -130,17 +151,12 @@ OPTIONS = {
 """The fields of a new job that `add_one` only copies."""
 _REPLACED = [NUMBERS[name] for name in fields(Is.REPLACED) if name not in _TEXTS]
 _PAIR = b"\x92"
+"""The MessagePack header of an array of two values."""
 _with_permits = msgpack.Decoder(tuple[JobReply, Permits]).decode
 _job_reply = msgpack.Decoder(JobReply).decode
 _jobs = msgpack.Decoder(list[JobReply]).decode
 _Worker = tuple[str, str, int, list[str] | None, list[str], int, Micros, str, Micros, str | None]
 """[name, host, pid, queues, tasks, concurrency, lease, version, started at, trouble]"""
-_Registered = tuple[
-    str, list[Any], Micros, bool, list[tuple[str, str]] | None, bool, list[str], dict[str, int] | None, str | None, str,
-    tuple[bool, str | None, bool], dict[str, int] | None, str | None,
-]  # fmt: skip
-"""[id, row, lease until, asleep, limits, records starts, excluded, task versions, fault, retentions as JSON,
-[takes requests, request, quiet], slots by queue, supervisor]"""
 _workers = msgpack.Decoder(list[_Registered]).decode
 _version_counts = msgpack.Decoder(list[tuple[str, str, int, int, float, str]]).decode
 _heartbeat = msgpack.Decoder(tuple[bool, list[str], list[str], int | None, str | None]).decode
@@ -165,6 +181,12 @@ _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
 _COMPLETION_VALUES = 17
 """The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
+_NO_RETRY = (None, None, None)
+"""The [wait, excuse, looks] of a completion that ends its job."""
+_NO_ERROR = (None, None, None, None, None)
+"""The [reason, result, type, message, trace] of a completion without an exception."""
+_PARKED: Micros = -1
+"""The wait of a snoozed job that waits for its links or for a message."""
 _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `jobs/prelude/base.lua`."""
 
@@ -220,9 +242,10 @@ def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]]
         if group is None:
             group = groups[common] = ([], [], [])
         first = plain_header(job)
-        group[0].append(compact_id(job.id))
-        group[1].append(len(first))
-        group[2].append(first)
+        group_ids, lengths, headers = group
+        group_ids.append(compact_id(job.id))
+        lengths.append(len(first))
+        headers.append(first)
     heads = b"".join([head for _, _, heads in groups.values() for head in heads])
     return heads, [], [(*common, ids, lengths) for common, (ids, lengths, _) in groups.items()]
 
@@ -235,19 +258,23 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
         number: value for name, number in OPTIONS.items() if (value := getattr(job, name)) is not None and value is not False
     }
     options = (job.expires, job.expires_at, job.replace and _REPLACED, job.max_delay, after, job.sequence, copied)
-    request = (call := job.request) and (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
+    call = job.request
+    request = None if call is None else (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
     return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for, request)
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
     """Encode completions for `finish_and_claim.lua`: kept successes as four columns, the others individually."""
-    ids, claims, durations, results, rest = [], [], [], dict[int, str](), []
+    ids, claims, durations = [], [], []
+    results: dict[int, str] = {}  # by position, which Lua counts from one
+    rest = []
     for end in completions:
         outcome = end.outcome
         if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
             values = _encode_completion(end)
             if end.charges or end.slack:
-                values = (*values, *[None] * (_COMPLETION_VALUES - len(values)), end.charges, end.slack or None)
+                padding = [None] * (_COMPLETION_VALUES - len(values))
+                values = (*values, *padding, end.charges, end.slack or None)
             rest.append(values)
             continue
         ids.append(compact_id(end.id))
@@ -255,7 +282,8 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
         durations.append(end.took)
         if outcome.result is not None:
             results[len(ids)] = outcome.result
-    return (ids, claims, durations, results) if ids else (), rest
+    successes = (ids, claims, durations, results) if ids else ()
+    return successes, rest
 
 
 def _encode_completion(end: Completion) -> tuple[object, ...]:
@@ -263,26 +291,31 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
 
     A continuation and a cause follow these. Values at the end are omitted if they are not set.
     """
-    outcome, head = end.outcome, (compact_id(end.id), end.claim)
+    outcome = end.outcome
+    head = (compact_id(end.id), end.claim)
     match outcome:
         case Succeeded(result, dropped):
-            return (*head, "succeeded", end.took, end.keep, None, None, None, dropped and storable(dropped), result)
+            return (*head, "succeeded", end.took, end.keep, *_NO_RETRY, dropped and storable(dropped), result)
         case Failed(failure, _, cause):
-            return (*head, "failed", end.took, end.keep, None, None, None, *_failure_fields(failure, cause))
+            return (*head, "failed", end.took, end.keep, *_NO_RETRY, *_failure_fields(failure, cause))
         case Cancelled(reason):
-            text = storable(reason)
-            return (*head, "cancelled", end.took, end.keep, None, None, None, text, None, None, text)
+            return (*head, "cancelled", end.took, end.keep, *_NO_RETRY, *_reason_fields(reason))
         case Again(failure, wait, _, cause):
-            return (*head, "again", end.took, True, wait, int(cause is not None), 0, *_failure_fields(failure, cause))
+            retry = _retry_fields(wait, excuse=cause is not None)
+            return (*head, "again", end.took, True, *retry, *_failure_fields(failure, cause))
         case Snoozed(wait, parked, _, listens, continuation, step_failure, cause=cause):
-            error = [None] * 5 if step_failure is None else _failure_fields(step_failure, None)[:5]
-            return (*head, "snoozed", end.took, True, -1 if parked else wait, 1, 0, *error, None, listens, continuation, cause)
+            retry = _retry_fields(_PARKED if parked else wait, excuse=True)
+            error = _NO_ERROR if step_failure is None else _error_fields(step_failure)
+            keeps_start = None
+            return (*head, "snoozed", end.took, True, *retry, *error, keeps_start, listens, continuation, cause)
         case Released(reason, wait, looks, keeps_position, withdraws_start, cause):
-            text = storable(reason)
-            release = (None if keeps_position else wait, 1, looks, text, None, None, text, None, not withdraws_start)
-            if cause is not None:
-                return (*head, "released", end.took, True, *release, None, None, cause)
-            return (*head, "released", end.took, True, *release)
+            retry = _retry_fields(None if keeps_position else wait, excuse=True, looks=looks)
+            trace = None
+            values = (*head, "released", end.took, True, *retry, *_reason_fields(reason), trace, not withdraws_start)
+            if cause is None:
+                return values
+            listening_and_continuation = (None, None)
+            return (*values, *listening_and_continuation, cause)
         case never:
             assert_never(never)
 
@@ -313,10 +346,26 @@ def storable(text: str) -> str:
     return text if text.isascii() else text.encode("utf-8", "backslashreplace").decode()
 
 
+def _retry_fields(wait: Micros | None, *, excuse: bool, looks: int | None = 0) -> tuple[int | None, ...]:
+    """Return the [wait, excuse, looks] of a completion whose job runs again."""
+    return wait, int(excuse), looks
+
+
+def _reason_fields(reason: str) -> tuple[str | None, ...]:
+    """Return the [reason, result, type, message] of a completion that has a reason but no exception."""
+    text = storable(reason)
+    return text, None, None, text
+
+
+def _error_fields(failure: Failure) -> tuple[str | None, ...]:
+    """Return the [reason, result, type, message, trace] of a completion with an exception."""
+    return storable(failure.reason), None, storable(failure.type), storable(failure.message), storable(failure.trace)
+
+
 def _failure_fields(failure: Failure, cause: str | None) -> tuple[str | None, ...]:
     """Return the values of a completion from its reason to its cause."""
-    reason, *error = map(storable, (failure.reason, failure.type, failure.message, failure.trace))
-    return (reason, None, *error, None, None, None, cause)
+    keeps_start = listens = continuation = None
+    return (*_error_fields(failure), keeps_start, listens, continuation, cause)
 
 
 def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
@@ -328,8 +377,10 @@ def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
 
 def delivered_job(message: bytes) -> tuple[Claimed, Permits]:
     """Decode a job that was claimed for a worker on insert and delivered by notification, and the permits that it took."""
-    reply, permits = _with_permits(message) if message.startswith(_PAIR) else (_job_reply(message), ())
-    return claimed(reply), permits
+    if message.startswith(_PAIR):
+        reply, permits = _with_permits(message)
+        return claimed(reply), permits
+    return claimed(_job_reply(message)), ()
 
 
 def claimed(reply: JobReply) -> Claimed:
@@ -337,13 +388,14 @@ def claimed(reply: JobReply) -> Claimed:
     job = reply.fields
     args, context = job.args, job.context
     if reply.texts is not None:
-        args, context = _text(args, _ARGS, reply.texts) or "", _text(context, _CONTEXT, reply.texts)
+        args = _text(args, _ARGS, reply.texts) or ""
+        context = _text(context, _CONTEXT, reply.texts)
     return Claimed(
         canonical_id(reply.id),
         job.task,
         job.queue,
         args,  # type: ignore[arg-type]  # inline, or resolved above
-        job.claim + bool(job.plain),
+        job.claim + 1 if job.plain else job.claim,
         job.excused,
         job.max_attempts,
         job.priority,
@@ -424,17 +476,41 @@ def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> lis
 
 def workers(reply: bytes) -> list[WorkerRow]:
     """Decode workers, oldest first."""
-    rows = [
-        WorkerRow(
-            id, *values[:9], lease_until, asleep, values[9], limits, starts, excluded, versions or {}, fault, retentions,
-            *steering, slots or {}, supervisor, app_retention,
-        )
-        for id, row, lease_until, asleep, limits, starts, excluded, versions, fault, kept, steering, slots, supervisor
-        in _workers(reply)
-        for values in [cast(_Worker, known(row, _Worker))]
-        for retentions, app_retention in [worker_retentions.decode(kept)]
-    ]  # fmt: skip
+    rows = [_worker(registered) for registered in _workers(reply)]
     return sorted(rows, key=lambda worker: (worker.started_at, worker.id))
+
+
+def _worker(registered: _Registered) -> WorkerRow:
+    name, host, pid, queues, tasks, concurrency, lease, version, started_at, trouble = known(registered.row, _Worker)
+    retentions, app_retention = worker_retentions.decode(registered.retentions)
+    takes_requests, request, quiet = registered.requests
+    return WorkerRow(
+        id=registered.id,
+        name=name,
+        host=host,
+        pid=pid,
+        queues=queues,
+        tasks=tasks,
+        concurrency=concurrency,
+        lease=lease,
+        version=version,
+        started_at=started_at,
+        lease_until=registered.lease_until,
+        asleep=registered.asleep,
+        trouble=trouble,
+        limits=registered.limits,
+        records_starts=registered.records_starts,
+        excluded=registered.excluded,
+        task_versions=registered.task_versions or {},
+        fault=registered.fault,
+        retentions=retentions,
+        takes_requests=takes_requests,
+        request=request,
+        quiet=quiet,
+        queue_slots=registered.queue_slots or {},
+        supervisor=registered.supervisor,
+        app_retention=app_retention,
+    )
 
 
 def version_counts(reply: bytes) -> list[VersionCount]:
@@ -459,8 +535,9 @@ def rescued(reply: bytes) -> Reaped:
 
 def promoted(reply: bytes) -> tuple[Promoted, list[Undelivered]]:
     """Decode the reply of `promote.lua`."""
-    fields = _promoted(reply)
-    return Promoted(*fields[:6]), [each._replace(job=canonical_id(each.job)) for each in fields[6]]
+    count, next_in, expired, settled, schedule_in, expired_tasks, undelivered = _promoted(reply)
+    result = Promoted(count, next_in, expired, settled, schedule_in, expired_tasks)
+    return result, [each._replace(job=canonical_id(each.job)) for each in undelivered]
 
 
 def pauses(reply: bytes) -> tuple[Micros, list[PauseRow]]:

@@ -67,9 +67,10 @@ def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
     own = script_files()[name].read_text("utf-8")
     guards = _guards(name, own)
-    parts = _blocks()[:2]
+    parts = _blocks()[:2]  # every script begins with the opening comment and the block that reads its input
     for stage in _STAGE.split(own):
-        parts += [*(block for block in _prelude_for(stage, guards) if block not in parts), stage]
+        parts += [block for block in _prelude_for(stage, guards) if block not in parts]
+        parts.append(stage)
     text = _inline_constants("\n\n".join(parts)).encode()
     digest = sha1(text, usedforsecurity=False).hexdigest()
     return _assembled.setdefault(digest, Script(name, text, digest.encode()))
@@ -87,7 +88,10 @@ def commands_at(digest: str, line: int) -> list[str]:
     The server's errors give the digest and the line, but often not the command.
     """
     found = _assembled.get(digest)
-    names = _CALL.findall(b"".join(found.text.split(b"\n")[line - 1 : line]).decode()) if found else []
+    if found is None:
+        return []
+    source_line = b"".join(found.text.split(b"\n")[line - 1 : line]).decode()  # empty if there is no such line
+    names = _CALL.findall(source_line)
     return list(dict.fromkeys(names)) if all(names) else []
 
 
@@ -117,7 +121,8 @@ def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
     words = set(_names_in(text))
     needed = []
     for block in reversed(_blocks()[2:]):
-        if not (defined := _defined_in(block)).isdisjoint(words) or defined & guards:
+        defined = _defined_in(block)
+        if not defined.isdisjoint(words) or defined & guards:
             needed.append(block)
             words |= _names_in(block)
     return needed[::-1]
@@ -131,7 +136,8 @@ def _defined_in(block: str) -> frozenset[str]:
 @cache
 def _names_in(text: str) -> frozenset[str]:
     """Return the names that code may use. `Links.load` uses `Links`, but not the local `load`."""
-    members = _MEMBER.findall(code := _code(text))
+    code = _code(text)
+    members = _MEMBER.findall(code)
     tables = (member.partition(".")[0] for member in members)
     return frozenset({*members, *tables, *re.findall(r"\w+", _MEMBER.sub("", code))})
 

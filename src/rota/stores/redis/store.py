@@ -178,11 +178,9 @@ class RedisStore(
 
     def declare(self, tasks: Sequence[TaskRow]) -> None:
         if tasks:
-            values = [
-                (*own, *(json.encode(each).decode() if each else None for each in (kept, calls)))
-                for *own, kept, calls in map(astuple, tasks)
-            ]
-            self._ready().run("declare", values, TASK_RETENTION.layout if any(task.retention for task in tasks) else None)
+            layout = TASK_RETENTION.layout if any(task.retention for task in tasks) else None
+            values = [_encode_task(task) for task in tasks]
+            self._ready().run("declare", values, layout)
 
     def declared(self, name: str) -> TaskRow | None:
         return next(iter(records.tasks(self._ready().run("declarations", name))), None)
@@ -260,7 +258,8 @@ class RedisStore(
         while True:  # in pages, because the documented ACL has no LLEN
             found = client.send(b"LRANGE", key, b"%d" % total, b"%d" % (total + limit - 1))
             assert isinstance(found, list)
-            last, total = [*last, *found][-limit:], total + len(found)
+            last = [*last, *found][-limit:]
+            total += len(found)
             if len(found) < limit:
                 return self._with_causes(id, last), total - len(last)
 
@@ -290,3 +289,11 @@ class RedisStore(
             redis_migrate.create(self._client)
         elif not redis_migrate.is_usable(self._client):
             raise redis_migrate.missing_error(self.url)
+
+
+def _encode_task(task: TaskRow) -> tuple[object, ...]:
+    """Return a task's fields for `declare.lua`. The last two are sent as JSON, or as `None` if they are empty."""
+    *defaults, retention, calls = astuple(task)
+    retention_json = json.encode(retention).decode() if retention else None
+    calls_json = json.encode(calls).decode() if calls else None
+    return (*defaults, retention_json, calls_json)

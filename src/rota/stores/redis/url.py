@@ -84,19 +84,20 @@ def read_url(url: str) -> Address:
     if found is None:
         _raise_malformed()
     scheme, where, path = found["scheme"].lower(), found["where"], found["path"] or ""
-    public = [part for part in (found["query"] or "").split("&") if not part.startswith(("sentinel_password=", "password="))]
-    if any(map(has_password_setting, (found["user"] or "", where, path, *public))) or (scheme != "unix" and "@" in path):
+    if _has_misplaced_password(found):
         _raise_malformed()
     query = _query(found["query"] or "")
     tls = {name: _tls(name, value) for name, value in query.items() if name in _TLS}
     encrypts = scheme.partition("+")[0] in _TLS_SCHEMES
     if tls and not encrypts:
         raise ConfigError(f"{', '.join(tls)}: TLS settings need a TLS connection; write rediss:// in the URL")
-    user = None if found["user"] is None else unquote(found["user"]) or None
+    user = unquote(found["user"]) if found["user"] else None
     password = None if found["password"] is None else unquote(found["password"])
     hosts: tuple[Node, ...] = ()
     cluster = scheme.endswith("+cluster")
-    sentinel, socket, db = None, "", query.get("db")
+    sentinel = None
+    socket = ""
+    db = query.get("db")
     if scheme == "unix":
         socket = unquote(where + path)
         if not socket.startswith("/"):
@@ -125,6 +126,16 @@ def read_url(url: str) -> Address:
         prefix=query.get("prefix"),
         cluster=cluster,
     )
+
+
+def _has_misplaced_password(found: re.Match[str]) -> bool:
+    """Return whether a part of the URL that messages show may contain a password."""
+    path = found["path"] or ""
+    parameters = (found["query"] or "").split("&")
+    shown_parameters = [part for part in parameters if not part.startswith(("sentinel_password=", "password="))]
+    if any(map(has_password_setting, (found["user"] or "", found["where"], path, *shown_parameters))):
+        return True
+    return found["scheme"].lower() != "unix" and "@" in path  # an unescaped / in a password starts the path
 
 
 def _query(text: str) -> dict[str, str]:
@@ -181,9 +192,13 @@ def _database(text: str) -> int:
 
 
 def _shown(found: re.Match[str]) -> str:
-    query = "&".join(part for part in (found["query"] or "").split("&") if part and not part.startswith("sentinel_password="))
+    """Return the URL without its passwords."""
+    parameters = (found["query"] or "").split("&")
+    shown_parameters = [part for part in parameters if part and not part.startswith("sentinel_password=")]
+    query = "?" + "&".join(shown_parameters) if shown_parameters else ""
     user_info = f"{found['user']}@" if found["user"] else ""
-    return f"{found['scheme'].lower()}://{user_info}{found['where']}{found['path'] or ''}{'?' if query else ''}{query}"
+    path = found["path"] or ""
+    return f"{found['scheme'].lower()}://{user_info}{found['where']}{path}{query}"
 
 
 def _raise_malformed() -> NoReturn:

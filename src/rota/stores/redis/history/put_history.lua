@@ -1,6 +1,8 @@
 -- flags: allocates-memory
 -- Write one row of the history: [now, [row], is_urgent]. Returns the number of rows in its series.
 
-if input[3] then bypass_memory_limit() end
-write_history({}, input[2])
-return done(pack(call('ZCARD', history_key(input[2][1][1]))))
+local rows, is_urgent = input[2], input[3]
+local series = unpack(rows[1])
+if is_urgent then bypass_memory_limit() end
+write_history({}, rows)
+return done(pack(call('ZCARD', history_key(series))))

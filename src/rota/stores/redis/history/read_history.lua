@@ -1,6 +1,10 @@
 -- flags: read-only
 -- Return the current time and the members in each range: [now, ranges].
 
+local ranges = input[2]
 local reply = {}
-for at, range in ipairs(input[2]) do reply[at] = pack(call('ZRANGEBYSCORE', history_key(range[1]), range[2], range[3])) end
+for at, range in ipairs(ranges) do
+  local series, first, last = unpack(range)
+  reply[at] = pack(call('ZRANGEBYSCORE', history_key(series), first, last))
+end
 return done(array(2) .. pack(now) .. list(reply))

@@ -11,20 +11,25 @@ if present then return done(record(present, {})) end
 
 local granted = {}
 for number, change in ipairs(changes) do
-  local partition, units = Partitions.name(change), change[3]
+  local name, key, units = unpack(change, 1, 3)
+  local partition = Partitions.name({name, key})
+  local is_refund = units < 0
   local status = Partitions.read(partition)
   local size = Limits.size_of(status, sizes)
   local last = Limits.last_start(size, status, now) or now
-  local at = units < 0 and last or math.max(now, last)
+  local at = is_refund and last or math.max(now, last)
   local used = Limits.units_in_use(size, status, at)
   granted[number] = 0
-  if units < 0 then
-    used = math.max(0, used - math.max(0, -units - Limits.replenished(size, last - paid_at)))
+  if is_refund then
+    -- The units that were replenished since the payment are not refunded again.
+    local refund = math.max(0, -units - Limits.replenished(size, last - paid_at))
+    used = math.max(0, used - refund)
     Partitions.request_recheck(partition)
   elseif (status.closed or now) <= now then
-    granted[number] = math.max(0, math.min(units, math.floor(Limits.burst(size) - used - Limits.replenished(size, at - now))))
+    local free_units = math.floor(Limits.burst(size) - used - Limits.replenished(size, at - now))
+    granted[number] = math.max(0, math.min(units, free_units))
   end
-  if units < 0 or granted[number] > 0 then
+  if is_refund or granted[number] > 0 then
     status.size, status.started, status.used = size, at, used + granted[number]
     Limits.record_start(partition, status)
     Partitions.set_or_delete(partition, 'wanted', status.wanted)

@@ -19,26 +19,44 @@ if Limits.changed_overrides(overrides) then return done(pack(false)) end
 fetch(ids)
 
 -- Held jobs are requeued only LEAD ahead. With turns or costs, other jobs must not reserve their start times before that.
-local yields = by_key or next(costs) ~= nil
-for _, id in ipairs(yields and starts > 0 and ids or {}) do yields = yields and not (load(id) or {})[PARTITION] end
+local yields_to_held = by_key or next(costs) ~= nil
+if yields_to_held and starts > 0 then
+  for _, id in ipairs(ids) do
+    local job = load(id)
+    if job and job[PARTITION] then -- this job was requeued, so the claim is the one that held jobs wait for
+      yields_to_held = false
+      break
+    end
+  end
+end
 
 local partitions = {} -- cache of the partitions read so far
 
+-- Return a partition's state for this claim. `left` is how many more jobs it admits, and `prefetch_left` how many of those may
+-- be prefetched. Only a rate has a `horizon`, which is the latest start time that this claim may reserve.
 local function get_partition(permit)
   local name = Partitions.name(permit)
-  local status = partitions[name]
-  if not status then
-    status = Partitions.read(name)
-    status.partition, status.permit, status.size, status.admitted = name, permit, Limits.size_of(status, sizes), 0
-    local capacity = status.size and status.size[1]
-    if capacity then
-      status.left = Limits.available_at(status.size, status, status.running) == now and capacity - status.running or 0
-      status.prefetch_left = Limits.prefetch_capacity(capacity) - status.running
-    elseif status.size then
-      status.horizon = starts == 0 and now or now + (yields and status.held > 0 and LEAD or HORIZON)
+  if partitions[name] then return partitions[name] end
+  local status = Partitions.read(name)
+  status.partition = name
+  status.permit = permit
+  status.size = Limits.size_of(status, sizes)
+  status.admitted = 0
+  local capacity = status.size and status.size[CONCURRENCY]
+  if capacity then
+    local is_available = Limits.available_at(status.size, status, status.running) == now
+    status.left = is_available and capacity - status.running or 0
+    status.prefetch_left = Limits.prefetch_capacity(capacity) - status.running
+  elseif status.size then
+    if starts == 0 then
+      status.horizon = now
+    elseif yields_to_held and status.held > 0 then
+      status.horizon = now + LEAD
+    else
+      status.horizon = now + HORIZON
     end
-    partitions[name] = status
   end
+  partitions[name] = status
   return status
 end
 
@@ -49,16 +67,17 @@ local function kind_of(needed)
     local status = get_partition(permit)
     kind.partitions[#kind.partitions + 1] = status
     if status.horizon then kind.rates[#kind.rates + 1] = status end
-    if sizes[permit[1]][1] then permits[#permits + 1] = permit end
+    local limit_name = permit[1]
+    if sizes[limit_name][CONCURRENCY] then permits[#permits + 1] = permit end
   end
   kind.template = claim_template(worker, permits)
   return kind
 end
 
-local none = {partitions = {}, rates = {}, template = claim_template(worker)}
+local unlimited = {partitions = {}, rates = {}, template = claim_template(worker)}
 local kind_cache = {}
 local function kind(number)
-  if number == 0 then return none end
+  if number == 0 then return unlimited end
   kind_cache[number] = kind_cache[number] or kind_of(needs[number])
   return kind_cache[number]
 end
@@ -91,6 +110,7 @@ local function is_costly(rates)
   end
 end
 
+-- Decide for each candidate in turn whether it is admitted or held. Nothing is written yet.
 local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
@@ -98,30 +118,38 @@ for _, candidate in ipairs(candidates) do
   Limits.expect_job(rates, candidate.costs)
   if #admitted >= slots and is_costly(rates) then break end
   for _, status in ipairs(rates) do -- without a reservation a job must start now, unprefetched
-    status.left = not status.blocked and status.next_start <= status.horizon and 1 or 0
+    local can_start = not status.blocked and status.next_start <= status.horizon
+    status.left = can_start and 1 or 0
     status.prefetch_left = starts > 0 and status.left or 0
   end
   local full, no_prefetch = first_full(candidate.kind.partitions)
   if not full and #rates > 0 and starts > 0 then candidate.start, full = Limits.common_start(rates) end
   if full then
-    if full.size[HAS_COSTS] and not full.blocked then full.blocked, full.wanted = true, math.max(full.cost, full.wanted or 0) end
-    candidate.by = full
+    if full.size[HAS_COSTS] and not full.blocked then -- cheaper jobs must not use the units that this one waits for
+      full.blocked = true
+      full.wanted = math.max(full.cost, full.wanted or 0)
+    end
+    candidate.held_by = full
     held[#held + 1] = candidate
   elseif no_prefetch and #admitted >= immediate then
     break
   else
     admitted[#admitted + 1] = candidate
     for _, status in ipairs(candidate.kind.partitions) do
-      status.admitted, status.left, status.prefetch_left = status.admitted + 1, status.left - 1, status.prefetch_left - 1
+      status.admitted = status.admitted + 1
+      status.left = status.left - 1
+      status.prefetch_left = status.prefetch_left - 1
     end
     Limits.take_start(rates, candidate.start or now)
   end
   scanned_count = scanned_count + 1
 end
 if #admitted == slots then -- prefetch jobs without limits, up to the first job that has some
-  while scanned_count < #candidates and #admitted < limit and #candidates[scanned_count + 1].kind.partitions == 0 do
+  while scanned_count < #candidates and #admitted < limit do
+    local candidate = candidates[scanned_count + 1]
+    if #candidate.kind.partitions > 0 then break end
     scanned_count = scanned_count + 1
-    admitted[#admitted + 1] = candidates[scanned_count]
+    admitted[#admitted + 1] = candidate
   end
 end
 
@@ -133,6 +161,7 @@ local function divert(held_by)
   if status.held > 0 then diverted[status.partition] = held_by end
 end
 
+-- Claim the admitted jobs, and return their replies.
 local function claim()
   local claimed, moved = {}, {}
   for number, candidate in ipairs(admitted) do
@@ -159,7 +188,7 @@ end
 
 local function hold()
   for _, candidate in ipairs(held) do
-    local id, job, by = candidate.id, candidate.job, candidate.by
+    local id, job, by = candidate.id, candidate.job, candidate.held_by
     if job[PARTITION] and Partitions.name(job[PARTITION]) ~= by.partition then divert(job[PARTITION]) end
     job[PARTITION] = nil
     unindex_job(id, job)
@@ -175,17 +204,24 @@ local function update_partitions()
   for name, status in pairs(partitions) do
     if status.taken then Limits.record_start(name, status) end
     if status.blocked then Partitions.set_or_delete(name, 'wanted', status.wanted) end
-    local available, recheck_at = Limits.available_at(status.size, status, status.running + status.admitted), status.recheck_at
+    local available = Limits.available_at(status.size, status, status.running + status.admitted)
+    local recheck_at = status.recheck_at
     local lead = starts > 0 and LEAD or 0
     if status.horizon and available - lead > now then
       available = available - lead
     elseif status.taken and not status.holding then -- more start times are free
-      available, recheck_at, recheck_now = now, recheck_at and now, recheck_now or recheck_at ~= nil
+      available = now
+      if recheck_at then
+        recheck_at = now
+        recheck_now = true
+      end
     end
     if diverted[name] and available == now then
-      recheck_at, recheck_now = now, true
+      recheck_at = now
+      recheck_now = true
     elseif status.holding then
-      recheck_at = math.min(recheck_at or now + RECHECK_INTERVAL, available or now + RECHECK_INTERVAL, now + RECHECK_INTERVAL)
+      local latest = now + RECHECK_INTERVAL
+      recheck_at = math.min(recheck_at or latest, available or latest, latest)
     elseif recheck_at and available and available ~= now then
       recheck_at = math.min(recheck_at, available)
     end
@@ -199,11 +235,13 @@ end
 local function record_turns()
   local last = {}
   for number = 1, scanned_count do
-    local job, by = candidates[number].job, candidates[number].by
-    local band, released_by = Turns.band(job), job[PARTITION] and Partitions.name(job[PARTITION])
-    if not by then last[band] = job[FAIR] or '' end
-    if released_by and not (by and by.partition == released_by) then
-      last['held' .. band:sub(#'queued' + 1) .. '\0' .. released_by] = job[FAIR] or ''
+    local job, held_by = candidates[number].job, candidates[number].held_by
+    local band = Turns.band(job)
+    local released_by = job[PARTITION] and Partitions.name(job[PARTITION])
+    if not held_by then last[band] = job[FAIR] or '' end
+    if released_by and not (held_by and held_by.partition == released_by) then
+      local held_band = 'held' .. band:sub(#'queued' + 1) .. '\0' .. released_by -- where the job waited before
+      last[held_band] = job[FAIR] or ''
     end
   end
   for band, fair in pairs(last) do
@@ -222,6 +260,6 @@ for _, held_by in pairs(diverted) do diverted_list[#diverted_list + 1] = held_by
 should_notify = scanned_count < #candidates or #diverted_list > 0 -- another worker may claim the remaining or requeued jobs
 local times = {}
 for number, candidate in ipairs(admitted) do times[number] = candidate.start or false end
-return done(array(9) .. list(claimed)
-  .. pack(#held, scanned_count, #candidates, diverted_list, recheck_now and 0 or Limits.until_available(names), times, now)
-  .. pack(starts > 0 and Limits.key_sizes(partitions) or {}))
+local next_in = recheck_now and 0 or Limits.until_available(names)
+local key_sizes = starts > 0 and Limits.key_sizes(partitions) or {}
+return done(array(9) .. list(claimed) .. pack(#held, scanned_count, #candidates, diverted_list, next_in, times, now, key_sizes))

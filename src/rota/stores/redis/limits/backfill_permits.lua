@@ -2,7 +2,8 @@
 -- Give running jobs the permits that their claims did not acquire: [now, jobs], each [id, claim, permits]. A job releases all
 -- its permits when its attempt ends.
 
-for _, entry in ipairs(input[2]) do
+local jobs = input[2]
+for _, entry in ipairs(jobs) do
   local id, claim, permits = unpack(entry)
   local job = load(id)
   if job and job[STATE] == 'running' and job[CLAIM] == claim then

@@ -7,13 +7,15 @@ local bands, after, limit = unpack(input, 2, 4)
 local found = {}
 for number, band in ipairs(bands) do
   local key = Turns.key(band)
-  local head = Turns.first(band, '[' .. (number == 1 and after or '') .. '\1')
+  local counted_key = number == 1 and after or ''
+  local head = Turns.first(band, '[' .. counted_key .. '\1') -- the first job of the next key
   while head do
     if #found == limit then return done(record(number - 1, found, false)) end
-    local fair, rank = head:sub(1, -52), call('ZRANK', key, head)
-    local due = tonumber(head:sub(-50, -33))
+    local fair, due = Turns.fair_of(head), Turns.due_of(head)
+    local rank = call('ZRANK', key, head)
     head = Turns.first(band, '[' .. fair .. '\1')
-    found[#found + 1] = {fair, (head and call('ZRANK', key, head) or call('ZCARD', key)) - rank, due}
+    local next_rank = head and call('ZRANK', key, head) or call('ZCARD', key)
+    found[#found + 1] = {fair, next_rank - rank, due}
   end
   if #found == limit then return done(record(number, found, true)) end
 end

@@ -15,19 +15,24 @@
 -- the jobs as [id, task, args, queue, priority]; and whether more may wait behind skipped jobs.
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
-local max_bytes = input[12] > 0 and input[12] or math.huge
-if input[13] then queues = unpaused(queues) end
-local skip, by_key, by_queue, exact = unpack(input, 14, 17)
+local max_bytes, skip_paused, skip, by_key, by_queue, exact = unpack(input, 12, 17)
+if max_bytes <= 0 then max_bytes = math.huge end
+if skip_paused then queues = unpaused(queues) end
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
 local MAX_SWEEPS, SWEEP_STEP = 10, 500 -- for the ids of deleted jobs in a waitlist
 
 local factors, requested = {}, {}
-for _, each in ipairs(boosts) do factors[Partitions.name(each)] = each[3] end
+for _, boost in ipairs(boosts) do
+  local name, key, factor = unpack(boost, 1, 3)
+  factors[Partitions.name({name, key})] = factor
+end
 for _, queue in ipairs(queues) do requested[queue] = true end
 
-local requeued, other_queues, passes, partitions = 0, false, 0, {}
+local requeued, passes = 0, 0
+local other_queues = false -- whether jobs were requeued in a queue that was not requested
 
+-- Whether the caller must call again, because skipped jobs that may affect the order remain to be stepped over.
 local function must_repeat() return exact and Skipping.unfinished end
 
 local function is_skipped(queue, task)
@@ -40,8 +45,10 @@ end
 -- Return when a task's pause ends, or nil if it is not paused.
 local function paused_until(task)
   local pause = call('HGET', PAUSES, '\31task ' .. task) -- `rota.rules.queues.pauses.pause_name`
-  local ends_at = pause and (cmsgpack.unpack(pause)[2] or math.huge)
-  if ends_at and ends_at > now then return ends_at end
+  if not pause then return nil end
+  local _, ends_at = unpack(cmsgpack.unpack(pause), 1, 2)
+  ends_at = ends_at or math.huge
+  if ends_at > now then return ends_at end
 end
 
 -- Return the groups of a partition's held jobs that each get a quota, and when the first pause of its tasks ends. A group has a
@@ -90,17 +97,21 @@ local function requeue_first(partition, group, quota, take_turns)
   local ids, taken = peek_waitlists('held', group.waitlists, quota)
   local chosen = take_turns and in_turn(ids, {[queue] = group.others})
   if must_repeat() then return 0, 0 end
-  for _, id in ipairs(chosen or {}) do
-    local job = load(id)
-    unindex_job(id, job)
-    job[STATE] = 'queued'
-    index_job(id, job)
-    save(id, job)
+  if chosen then
+    for _, id in ipairs(chosen) do
+      local job = load(id)
+      unindex_job(id, job)
+      job[STATE] = 'queued'
+      index_job(id, job)
+      save(id, job)
+    end
+    return #chosen, 0
   end
-  if chosen then return #chosen, 0 end
+  -- Without turns the jobs are the first of their waitlists, so one command removes them from each.
   for key, taken_count in pairs(taken) do
     call('ZREMRANGEBYRANK', key, 0, taken_count - 1)
-    Partitions.count_held(partition, queue, waitlists[key].name:sub(#queue + 2, -#partition - 2), -taken_count)
+    local task = waitlists[key].name:sub(#queue + 2, -#partition - 2) -- the name is queue, task and partition, joined by NUL
+    Partitions.count_held(partition, queue, task, -taken_count)
   end
   local missing = 0
   fetch(ids)
@@ -122,10 +133,13 @@ end
 
 -- Requeue up to `quota` jobs, skipping deleted ones. Returns whether more deleted ones may remain.
 local function requeue_held(partition, group, quota, take_turns)
-  local scanned_count, moved, missing = 0, 0, 0
+  local scanned_count = 0
+  local moved, missing
   repeat
     moved, missing = requeue_first(partition, group, quota, take_turns)
-    requeued, scanned_count, quota = requeued + moved, scanned_count + moved + missing, quota - moved
+    requeued = requeued + moved
+    scanned_count = scanned_count + moved + missing
+    quota = quota - moved
   until missing == 0 or quota == 0 or scanned_count >= MAX_REQUEUED
   other_queues = other_queues or not requested[group.queue]
   return missing > 0 and quota > 0
@@ -134,23 +148,34 @@ end
 -- Requeue the jobs that a partition may have capacity for. Returns the time of its next recheck and the time at which it has
 -- capacity. If this worker knows the tasks but not the limit, the limit no longer applies and its jobs are requeued.
 local function recheck(partition)
-  local status, quota, tasks = Partitions.read(partition)
+  local status = Partitions.read(partition)
   if status.held == 0 then mark_damaged() end -- a partition with no held jobs is never due
   local size = Limits.size_of(status, sizes)
-  local available, recheck_at = Limits.available_at(size, status, status.running), now + RECHECK_INTERVAL
+  local available = Limits.available_at(size, status, status.running)
+  local recheck_at = now + RECHECK_INTERVAL
   local free_starts = 1
-  if size and not size[1] then
+  if size and not size[CONCURRENCY] then
+    local reserves = starts > 0
+    local most = math.max(1, reserves and starts or slots)
     -- Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn.
-    local most = by_key and size[HAS_COSTS] and 1 or math.max(1, starts > 0 and starts or slots)
-    free_starts = math.min(Limits.starts_until(size, status, starts > 0 and now + HORIZON or now), most)
-    available = free_starts > 0 and now or available - (starts > 0 and LEAD or 0)
+    if by_key and size[HAS_COSTS] then most = 1 end
+    local horizon = reserves and now + HORIZON or now
+    free_starts = math.min(Limits.starts_until(size, status, horizon), most)
+    if free_starts > 0 then
+      available = now
+    elseif reserves then
+      available = available - LEAD
+    end
     -- If the job that wanted the units remains, it is held again.
     if free_starts > 0 and status.wanted then Partitions.set_or_delete(partition, 'wanted', nil) end
   end
+  local quota, tasks -- how many jobs of each group to requeue, and of which tasks if not of all
   if not size then
-    quota, tasks, recheck_at = MAX_PER_QUEUE, Limits.tasks_of(worker), now
+    quota = MAX_PER_QUEUE
+    tasks = Limits.tasks_of(worker)
+    recheck_at = now
   elseif available == now then
-    local space = size[1] and size[1] - status.running or free_starts
+    local space = size[CONCURRENCY] and size[CONCURRENCY] - status.running or free_starts
     quota = math.min(space * (factors[partition] or 1), MAX_PER_QUEUE)
     if quota < space then recheck_at = now end
   elseif available then
@@ -174,12 +199,12 @@ local function recheck_partitions(partitions)
       break
     end
     local recheck_at, available = recheck(partition)
-    updates[partition] = {recheck_at, available}
+    updates[partition] = {recheck_at = recheck_at, available = available}
     more = more or recheck_at <= now
   end
   flush()
   Partitions.flush()
-  for partition, update in pairs(updates) do Limits.schedule_recheck(partition, update[1], update[2]) end
+  for partition, update in pairs(updates) do Limits.schedule_recheck(partition, update.recheck_at, update.available) end
   passes = passes + 1
   return more
 end
@@ -191,16 +216,23 @@ if present then return done(record(present, nil)) end
 -- A free permit may be waiting for a requeued job that this worker has begun to skip.
 if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_all() end
 
-partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
+local partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
+
 local function build_reply(due, jobs)
   local next_in = #jobs == 0 and Limits.until_available(names) or nil
-  return array(2) .. pack(nil) .. record(passes, other_queues, #partitions > 0 and 0 or next_in, due, jobs, Skipping.unfinished)
+  if #partitions > 0 then next_in = 0 end
+  return array(2) .. pack(nil) .. record(passes, other_queues, next_in, due, jobs, Skipping.unfinished)
 end
 
 while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED and not must_repeat() do
-  partitions = recheck_partitions(partitions) and Limits.due_partitions(names, worker, MAX_PARTITIONS) or {}
+  if recheck_partitions(partitions) then
+    partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
+  else
+    partitions = {}
+  end
 end
-should_notify = other_queues or requeued > (skip and 0 or math.max(slots, starts))
+local own_share = skip and 0 or math.max(slots, starts) -- a worker that skips tasks may take none of the requeued jobs
+should_notify = other_queues or requeued > own_share
 if (#partitions > 0 and passes < max_passes) or limit == 0 or must_repeat() then
   return done(build_reply(#partitions > 0, {}))
 end
@@ -227,7 +259,11 @@ local function first_queued(queues, quota)
       bytes = bytes + (args and #args or 0)
       if bytes >= max_bytes then break end
     else
-      for key in pairs(taken or {[keys[number]] = 1}) do call('ZREM', key, id) end
+      if taken then -- the id is in one of these waitlists
+        for key in pairs(taken) do call('ZREM', key, id) end
+      else
+        call('ZREM', keys[number], id)
+      end
       drop_missing(id)
       missing = true
     end

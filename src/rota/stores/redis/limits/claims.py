@@ -104,6 +104,13 @@ class Bounds(NamedTuple):
     """How many jobs it may take if they reserve start times."""
 
 
+class _Needs(NamedTuple):
+    """What the candidates of one step need from their limits, by compact id and in claim order."""
+
+    partitions: dict[str, tuple[Partition, ...]]
+    costs: Costs
+
+
 _candidates = msgpack.Decoder(tuple[list[str] | None, Candidates | None] | None).decode
 _decided = msgpack.Decoder(Admission | bool | None).decode
 _reserved = msgpack.Decoder(tuple[list[str] | None, list[Micros | bool], Micros, list[KeySize]]).decode
@@ -122,7 +129,10 @@ class Admitter:
         """An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
         claims = _ClaimProgress()
         for _ in range(MAX_STEPS):
-            if not self._step(request, limits, self._snapshot(limits), claims, now) or claims.starts is not None:
+            needs_another_step = self._step(request, limits, self._snapshot(limits), claims, now)
+            if not needs_another_step:
+                break
+            if claims.starts is not None:
                 break  # after a reservation, another step would make those jobs late
         return claims.result(request)
 
@@ -132,8 +142,9 @@ class Admitter:
         needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
         while True:
             snapshot = self._snapshot(limits)
-            known = (snapshot.encoded, snapshot.overrides)
-            reply = self._client.run("reserve_starts", needs, *known, RETRY_HORIZON, _by_number(jobs, costs), now=now)
+            reply = self._client.run(
+                "reserve_starts", needs, snapshot.encoded, snapshot.overrides, RETRY_HORIZON, _by_number(jobs, costs), now=now
+            )
             present, times, reserved_at, key_sizes = _reserved(reply)
             if present is None:
                 starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
@@ -164,11 +175,11 @@ class Admitter:
         bounds = claims.bounds(request)
         batch = claims.batch(bounds, request.held_per_job) if request.queues else 0
         reply = self._find_candidates(request, snapshot, batch, claims, now)
-        if reply is None:
+        if reply is None:  # the worker is not registered
             return claims.stop(None)
-        present, found = reply
+        changed_overrides, found = reply
         if found is None:
-            self._overrides = pairs_to_dict(present or ())
+            self._overrides = pairs_to_dict(changed_overrides or ())
             return True
         claims.other_queues |= found.other_queues
         claims.next_in = found.next_in
@@ -180,24 +191,23 @@ class Admitter:
             return True
         if not found.jobs:
             return claims.stop(found.next_in)
-        jobs, rotation, before = found.jobs, request.rotation, len(claims.jobs)
-        if rotation is not None and rotation.weights:
-            jobs = list(islice(by_weight(jobs, rotation.weights, rotation.queue_turn), batch))
-            jobs = jobs[: request.count_fitting(job.args for job in jobs)]
-        needs, costs = _needs(limits, snapshot.sizes, jobs)
-        decided = self._decide(request, snapshot, needs, costs, bounds, now)
+        needs = _needs(limits, snapshot.sizes, _in_claim_order(request, found.jobs, batch))
+        decided = self._decide(request, snapshot, needs, bounds, now)
         if isinstance(decided, bool):
             return True  # an override changed in the meantime
-        if decided is None:
+        if decided is None:  # the worker is not registered
             return claims.stop(None)
-        claims.add(decided, needs, snapshot.sizes, bounds)
-        advance(rotation, claims.jobs[before:])
+        claimed_before = len(claims.jobs)
+        claims.add(decided, needs.partitions, snapshot.sizes, bounds)
+        advance(request.rotation, claims.jobs[claimed_before:])
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
         admitted = len(decided.claimed)
         full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
         all_seen = len(found.jobs) < batch and not found.unfinished and not request.may_be_cut(job.args for job in found.jobs)
-        if (full or decided.examined < decided.still_queued or all_seen) and not (decided.diverted and claims.may_recheck):
+        stopped_early = decided.examined < decided.still_queued
+        must_recheck = bool(decided.diverted) and claims.may_recheck
+        if (full or stopped_early or all_seen) and not must_recheck:
             return claims.stop(claims.next_in)
         return not request.may_be_cut(job.args for job in claims.jobs)
 
@@ -207,12 +217,13 @@ class Admitter:
         """Requeue held jobs that may be able to start, and fetch up to `batch` candidates."""
         queues = list(dict.fromkeys(request.queues))
         boosts = [(partition.limit, partition.key, factor) for partition, factor in claims.boosts.items()]
-        known = (list(snapshot.sizes), snapshot.encoded, snapshot.overrides)
         arguments = (
             request.worker,
             queues,
             batch,
-            *known,
+            list(snapshot.sizes),
+            snapshot.encoded,
+            snapshot.overrides,
             MAX_RECHECKS - claims.rechecks,
             min(request.slots, request.limit),
             boosts,
@@ -227,22 +238,34 @@ class Admitter:
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
     def _decide(
-        self,
-        request: ClaimRequest,
-        snapshot: LimitSnapshot,
-        needs: Mapping[str, tuple[Partition, ...]],
-        costs: Costs,
-        bounds: Bounds,
-        now: Micros | None,
+        self, request: ClaimRequest, snapshot: LimitSnapshot, needs: _Needs, bounds: Bounds, now: Micros | None
     ) -> Admission | bool | None:
-        """Have the server claim or hold each candidate, given the partitions that it needs."""
-        numbers = {needed: number for number, needed in enumerate(dict.fromkeys(filter(None, needs.values())), 1)}
-        kinds = [numbers.get(needed, 0) for needed in needs.values()]
-        partitions = [[(partition.limit, partition.key) for partition in needed] for needed in numbers]
-        known = (snapshot.encoded, snapshot.overrides, list(snapshot.sizes))
-        arguments = (request.worker, list(needs), kinds, partitions, *known, bounds.slots, bounds.at_once, bounds.left)
-        more = (bounds.starts, _by_key(request), _by_number(needs, costs))
-        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, *more, now=now))
+        """Have the server claim or hold each candidate.
+
+        Returns `False` if an override has changed, and `None` if the worker is not registered.
+        """
+        # Jobs that need the same partitions are of one kind, which is sent once. Kind 0 needs none.
+        distinct = dict.fromkeys(needed for needed in needs.partitions.values() if needed)
+        kind_numbers = {needed: number for number, needed in enumerate(distinct, 1)}
+        kinds = [kind_numbers.get(needed, 0) for needed in needs.partitions.values()]
+        partitions_by_kind = [[(partition.limit, partition.key) for partition in needed] for needed in distinct]
+        ids = list(needs.partitions)
+        arguments = (
+            request.worker,
+            ids,
+            kinds,
+            partitions_by_kind,
+            snapshot.encoded,
+            snapshot.overrides,
+            list(snapshot.sizes),
+            bounds.slots,
+            bounds.at_once,
+            bounds.left,
+            bounds.starts,
+            _by_key(request),
+            _by_number(ids, needs.costs),
+        )
+        decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, now=now))
         return decided
 
 
@@ -277,9 +300,8 @@ class _ClaimProgress:
         so_far = len(self.jobs)
         slots = max(0, min(request.slots, request.limit) - so_far)
         at_once = slots if request.at_once is None else max(0, request.at_once - so_far)
-        return Bounds(
-            request.limit - so_far, slots, at_once, max(1, request.starts - so_far) if request.starts and slots else 0
-        )
+        starts = max(1, request.starts - so_far) if request.starts and slots else 0
+        return Bounds(request.limit - so_far, slots, at_once, starts)
 
     def batch(self, bounds: Bounds, held_per_job: int) -> int:
         """Return how many candidates to fetch: enough for the slots, or more if those were too few or only prefetch is left."""
@@ -293,13 +315,13 @@ class _ClaimProgress:
             job = records.claimed(reply)
             needed = needs[reply.id]
             self.jobs.append(job)
-            if permits := tuple(
-                (partition.limit, partition.key) for partition in needed if isinstance(sizes[partition.limit], Concurrency)
-            ):
+            permits = tuple((each.limit, each.key) for each in needed if isinstance(sizes[each.limit], Concurrency))
+            if permits:
                 self.permits[job.id] = permits
             self.limited |= bool(needed)
         times = zip(decided.claimed, decided.starts, strict=True)
-        if starts := {records.canonical_id(reply.id): at for reply, at in times if at is not False}:
+        starts = {records.canonical_id(reply.id): at for reply, at in times if at is not False}
+        if starts:
             self.starts = _reservation(starts, decided.now, sizes, decided.key_sizes)
         self.held += decided.held
         self.limited |= decided.held > 0
@@ -325,6 +347,15 @@ def _reservation(starts: Mapping[str, Micros], at: Micros, sizes: Mapping[str, S
     return Reserved(starts, at, intervals(sizes), key_intervals(sizes, own))
 
 
+def _in_claim_order(request: ClaimRequest, jobs: list[Found], batch: int) -> list[Found]:
+    """With weighted queues, interleave the candidates of the queues and keep those that fit the claim."""
+    rotation = request.rotation
+    if rotation is None or not rotation.weights:
+        return jobs
+    jobs = list(islice(by_weight(jobs, rotation.weights, rotation.queue_turn), batch))
+    return jobs[: request.count_fitting(job.args for job in jobs)]
+
+
 def _by_key(request: ClaimRequest) -> bool:
     return request.rotation is not None and request.rotation.by_key
 
@@ -335,7 +366,7 @@ def _encode_size(size: Size) -> tuple[int | None, ...]:
     return None, size.interval, size.starts, size.paced_period, size.burst, size.has_costs, size.has_margin
 
 
-def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> tuple[dict[str, tuple[Partition, ...]], Costs]:
+def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> _Needs:
     """Return the partitions that each job needs, among the limits that the worker knows, and the jobs' costs."""
     needs, costs = {}, {}
     costly = has_costs(sizes)
@@ -348,7 +379,7 @@ def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> 
             else:
                 costs[job.id] = own
         needs[job.id] = tuple(partition for partition in partitions if partition.limit in sizes)
-    return needs, costs
+    return _Needs(needs, costs)
 
 
 def _by_number(ids: Iterable[str], costs: Costs) -> dict[int, Mapping[str, int]]:

@@ -1,6 +1,10 @@
 -- flags: read-only
 -- Return the size of the key of each of these partitions, or false: [now, partitions].
 
+local partitions = input[2]
 local sizes = {}
-for number, permit in ipairs(input[2]) do sizes[number] = Partitions.key_size(permit[1], permit[2]) or false end
+for number, partition in ipairs(partitions) do
+  local name, key = unpack(partition)
+  sizes[number] = Partitions.key_size(name, key) or false
+end
 return done(pack(sizes))

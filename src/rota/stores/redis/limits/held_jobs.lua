@@ -1,7 +1,8 @@
 -- flags: read-only
 -- Return the ids of the first jobs that a partition holds, in claim order: [now, name, key, limit].
 
-local partition, limit = Partitions.name({input[2], input[3]}), input[4]
+local limit_name, key, limit = unpack(input, 2, 4)
+local partition = Partitions.name({limit_name, key})
 local jobs, ids = {}, {}
 for _, field in ipairs(call('HKEYS', partition_key(partition))) do
   if field:find('\0', 1, true) then -- a queue and a task

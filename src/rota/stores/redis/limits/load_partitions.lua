@@ -7,11 +7,13 @@ if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
 
 local changed = 0
 for _, entry in ipairs(partitions) do
-  local _, _, _, keep, closed, used = unpack(entry, 1, 6)
-  local partition, updates = Partitions.name(entry), {}
+  local name, key, started, keep, closed, used = unpack(entry, 1, 6)
+  local partition = Partitions.name({name, key})
+  local imported = {started = started, keep = keep, closed = closed}
   local before = call('HMGET', partition_key(partition), 'started', 'keep', 'closed')
+  local updates = {} -- a flat list of fields and timestamps
   for at, field in ipairs({'started', 'keep', 'closed'}) do
-    local timestamp = entry[at + 2]
+    local timestamp = imported[field]
     if timestamp and timestamp > (tonumber(before[at]) or -1) then
       updates[#updates + 1] = field
       updates[#updates + 1] = timestamp
@@ -19,7 +21,8 @@ for _, entry in ipairs(partitions) do
   end
   if #updates > 0 then
     Partitions.retain(partition, math.max(keep or 0, closed or 0), unpack(updates))
-    if updates[1] == 'started' then Partitions.set_or_delete(partition, 'used', used) end
+    local has_later_start = updates[1] == 'started'
+    if has_later_start then Partitions.set_or_delete(partition, 'used', used) end
     changed = changed + 1
   end
 end

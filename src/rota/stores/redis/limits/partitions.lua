@@ -3,8 +3,9 @@
 -- started, keep, closed, used, wanted], where a partition is its limit's name, NUL and its key.
 
 local after, limit = input[2], input[3]
+local from = after and '(' .. after or '-'
 local reply = {}
-for _, partition in ipairs(call('ZRANGEBYLEX', PARTITIONS, after and '(' .. after or '-', '+', 'LIMIT', 0, limit)) do
+for _, partition in ipairs(call('ZRANGEBYLEX', PARTITIONS, from, '+', 'LIMIT', 0, limit)) do
   local fields = {partition}
   local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'keep', 'closed', 'used', 'wanted')
   for at, text in ipairs(found) do

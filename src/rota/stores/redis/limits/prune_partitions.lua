@@ -4,7 +4,8 @@
 
 local RETRY_AFTER = 3600000000 -- a partition that is still in use is examined again after this long
 
-local partitions = call('ZRANGEBYSCORE', PARTITION_EXPIRY, '-inf', exclusive_bound(now), 'LIMIT', 0, input[2])
+local limit = input[2]
+local partitions = call('ZRANGEBYSCORE', PARTITION_EXPIRY, '-inf', exclusive_bound(now), 'LIMIT', 0, limit)
 for _, partition in ipairs(partitions) do
   if call('HEXISTS', partition_key(partition), 'running') == 1 or call('HEXISTS', partition_key(partition), 'held') == 1 then
     call('ZADD', PARTITION_EXPIRY, now + RETRY_AFTER, partition)
@@ -18,5 +19,5 @@ for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   end
 end
 prune_schedules()
-Skipping.prune(input[2])
+Skipping.prune(limit)
 return done(pack(#partitions))

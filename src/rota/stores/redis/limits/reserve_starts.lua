@@ -24,8 +24,12 @@ for number, needed in ipairs(needs) do
   end
   Limits.expect_job(rates, costs[number])
   local start = Limits.common_start(rates)
-  starts[number] = start ~= nil and start <= now + horizon and start
-  if starts[number] then Limits.take_start(rates, start) end
+  if start and start <= now + horizon then
+    starts[number] = start
+    Limits.take_start(rates, start)
+  else
+    starts[number] = false
+  end
 end
 for name, status in pairs(partitions) do
   if status.taken then Limits.record_start(name, status) end

@@ -1,14 +1,16 @@
 -- flags: none
 -- Set or clear the sizes of keys, and recheck these partitions: [now, sizes, partitions, version]. A size is [name, key, text].
 
-for _, each in ipairs(input[2]) do
-  local partition = Partitions.name(each)
+local sizes, partitions, version = unpack(input, 2, 4)
+for _, size in ipairs(sizes) do
+  local name, key, text = unpack(size, 1, 3)
+  local partition = Partitions.name({name, key})
   local old = call('ZRANGEBYLEX', KEY_SIZES, '[' .. partition .. '\0', '(' .. partition .. '\1')[1]
   if old then call('ZREM', KEY_SIZES, old) end
-  if each[3] then
-    require_version(input[4])
-    call('ZADD', KEY_SIZES, 0, partition .. '\0' .. each[3])
+  if text then
+    require_version(version)
+    call('ZADD', KEY_SIZES, 0, partition .. '\0' .. text)
   end
 end
-for _, permit in ipairs(input[3]) do Partitions.request_recheck(Partitions.name(permit)) end
+for _, permit in ipairs(partitions) do Partitions.request_recheck(Partitions.name(permit)) end
 return done(pack(nil))

@@ -84,7 +84,8 @@ class RedisLimits(RedisFeature):
 
     def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
         client = self._ready()
-        start = f"({after[0]}\0{after[1]}\1".encode()
+        name, key = after
+        start = f"({name}\0{key}\1".encode()  # after every member that begins with this name and key
         found = client.send(b"ZRANGEBYLEX", client.key("key_sizes"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
         assert isinstance(found, list)
         return [KeySize(*member.decode().split("\0")) for member in found]
@@ -113,11 +114,15 @@ class RedisLimits(RedisFeature):
         totals: dict[str, Backlog] = {}
         bands, after = _bands(client, queue), ""
         while bands:
-            complete, found, ended = _counted(client.run("backlogs", bands[:MAX_PER_SCRIPT], after, MAX_PER_SCRIPT))
+            complete, found, ends_band = _counted(client.run("backlogs", bands[:MAX_PER_SCRIPT], after, MAX_PER_SCRIPT))
             for key, jobs, oldest in found:
                 before = totals.get(key, Backlog(key, 0, oldest))
                 totals[key] = Backlog(key, before.jobs + jobs, min(before.oldest, oldest))
-            bands, after = bands[complete:], "" if ended else found[-1][0]
+            bands = bands[complete:]
+            if ends_band:
+                after = ""
+            else:
+                after, _, _ = found[-1]
         return sorted(totals.values(), key=lambda backlog: (-backlog.jobs, backlog.key))[:limit]
 
     def dump_rooms(self, after: LimitState | None, limit: int) -> list[LimitState]:
@@ -154,7 +159,7 @@ def _scan(client: Client, after: str | None) -> Iterator[_PartitionRow]:
         yield from page
         if len(page) < MAX_PER_SCRIPT:
             return
-        after = page[-1][0]
+        after, *_ = page[-1]
 
 
 def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitState]) -> int:

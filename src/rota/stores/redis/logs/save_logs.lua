@@ -3,7 +3,9 @@
 -- that of the next `jobs` of `ids`. Empty data deletes it.
 
 local worker, ids, logs, max_runs = unpack(input, 2, 5)
-local running, saved, last = call('HMGET', running_key(worker), unpack(ids)), {}, 0
+local running = call('HMGET', running_key(worker), unpack(ids))
+local saved = {}
+local last = 0 -- the position in `ids` of the previous log's last job
 
 -- Return the number of a job's last claim, unless another worker has or had it.
 local function own_claim(number)
@@ -12,7 +14,8 @@ local function own_claim(number)
     if head then return claims_before + 1 end
   end
   local job = load(ids[number])
-  return job and (job[WORKER] or worker) == worker and job[CLAIM]
+  if not job or (job[WORKER] and job[WORKER] ~= worker) then return nil end
+  return job[CLAIM]
 end
 
 for _, log in ipairs(logs) do
@@ -28,7 +31,7 @@ for _, log in ipairs(logs) do
         call('HSET', key, field, stored)
         saved[#saved + 1] = id
       end
-      if claim > max_runs then
+      if claim > max_runs then -- keep only the logs of the last claims
         local claims = call('HKEYS', key)
         table.sort(claims, function(one, other) return tonumber(one) < tonumber(other) end)
         for at = 1, #claims - max_runs do call('HDEL', key, claims[at]) end

@@ -6,5 +6,6 @@ local found = call('HGET', PAUSES, queue)
 call('HDEL', PAUSES, queue)
 Partitions.recheck_after_pause(queue)
 notify()
-local ends_at = found and cmsgpack.unpack(found)[2]
-return done(pack(found ~= false and (not ends_at or ends_at > now)))
+if not found then return done(pack(false)) end
+local _, ends_at = unpack(cmsgpack.unpack(found), 1, 2)
+return done(pack(not ends_at or ends_at > now))

@@ -8,7 +8,10 @@ for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   for _, key in ipairs(call('ZRANGE', rechecks_key(name), 0, MAX_PARTITIONS - 1)) do
     for _, field in ipairs(call('HKEYS', partition_key(Partitions.name({name, key})))) do
       local queue = field:match('^([^%z]*)%z')
-      if queue and not seen[queue] then held[#held + 1], seen[queue] = queue, true end
+      if queue and not seen[queue] then
+        held[#held + 1] = queue
+        seen[queue] = true
+      end
     end
   end
 end

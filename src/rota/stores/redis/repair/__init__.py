@@ -66,7 +66,8 @@ class Repair:
                 self._steps = None
                 return
             self._steps = self._steps or self._round()
-            if sum(1 for _ in islice(self._steps, _STEPS_PER_CALL)) < _STEPS_PER_CALL:
+            steps_run = sum(1 for _ in islice(self._steps, _STEPS_PER_CALL))
+            if steps_run < _STEPS_PER_CALL:  # the round has ended
                 self._steps = None
         except BaseException:
             self._steps = None
@@ -92,14 +93,17 @@ class Repair:
             self._lock.release()
 
     def _rounds(self) -> Iterator[RepairProgress]:
+        """Run rounds until no damage is left or another process takes over. Ownership is renewed between batches of steps."""
         for _ in range(_TRIES):
             acquired = self._acquire()
-            steps = self._round() if acquired else iter(())
-            while acquired and (step := next(steps, None)):
-                yield step
-                for step in islice(steps, _STEPS_PER_CALL - 1):
-                    yield step
-                if not step.done:
+            steps = self._round()
+            while acquired:
+                last_step = None
+                for last_step in islice(steps, _STEPS_PER_CALL):
+                    yield last_step
+                if last_step is None:  # the round has ended
+                    break
+                if not last_step.done:
                     acquired = self._acquire()
             if acquired is None:
                 yield RepairProgress(by_another=True)
@@ -114,6 +118,7 @@ class Repair:
         return self._client.run(name, *values, now=self._now)
 
     def _round(self) -> Iterator[RepairProgress]:
+        """Repair the jobs, the indexes and the counters once, and yield after each step."""
         after, seen, _, _ = _progress(self._run("repair", False))
         total = self._total()
         while True:
@@ -195,7 +200,9 @@ class Repair:
                     yield sum(here.values())
                     if cursor == "0":
                         break
-            groups = [(*group[:2], before.get(group, 0), counted[group]) for group in before.keys() | counted.keys()]
+            groups = [
+                (group.queue, group.task, before.get(group, 0), counted[group]) for group in before.keys() | counted.keys()
+            ]
             if self._fix_counters(state, groups, len(stored)) == 0:
                 return
 
@@ -209,7 +216,8 @@ class Repair:
             return _number(self._run("repair_counts", state.value, groups))
         batches: Sequence[list[str] | None] = list(batched(waitlist_names, _STEP_SIZE)) or [None]
         indexed = sum(_number(self._run("index_sizes", state.value, batch)) for batch in batches)
-        stored = sum(number for group, number in counters(self._client, self._now)[0].items() if group.state is state)
+        current, _ = counters(self._client, self._now)
+        stored = sum(number for group, number in current.items() if group.state is state)
         changes = [(queue, task, counted - before) for queue, task, before, counted in groups if counted != before]
         wanted = stored + sum(by for _, _, by in changes)
         if wanted != indexed and abs(wanted - indexed) >= abs(stored - indexed):

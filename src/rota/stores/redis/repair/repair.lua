@@ -8,13 +8,13 @@ local RESUME_WINDOW = 3600000000 -- how long an interrupted repair can be resume
 
 local since, began, at, progress_at = unpack(call('HMGET', DAMAGE, 'since', 'began', 'at', 'looked'))
 local existing, missing, found = unpack(call('HMGET', DAMAGE, 'there so far', 'gone so far', 'found so far'))
-local is_older = not since or tonumber(since) <= tonumber(began or now)
-local resumes = began and at and is_older and math.abs(now - progress_at) < RESUME_WINDOW
+local no_newer_damage = not since or tonumber(since) <= tonumber(began or now)
+local resumes = began and at and no_newer_damage and math.abs(now - progress_at) < RESUME_WINDOW
 
 local function clear_progress() call('HDEL', DAMAGE, 'at', 'looked', 'there so far', 'gone so far', 'found so far') end
 
 if ended then
-  if since and is_older then call('HDEL', DAMAGE, 'since') end
+  if since and no_newer_damage then call('HDEL', DAMAGE, 'since') end
   call('HSET', DAMAGE, 'mended', now, 'gone', missing or 0, 'found', found or 0)
   call('HDEL', DAMAGE, 'mender', 'seen', 'began')
   clear_progress()

@@ -18,7 +18,8 @@ local function counts_match()
   local numbers, sums, total = call('HGETALL', COUNTS), {}, 0
   for at = 1, #numbers, 2 do
     local state, size = numbers[at]:match('(%Z*)$'), tonumber(numbers[at + 1])
-    sums[state], total = (sums[state] or 0) + size, total + size
+    sums[state] = (sums[state] or 0) + size
+    total = total + size
   end
   for _, state in ipairs(STATES) do
     if (sums[state] or 0) ~= count_in_state(state) then return false end
@@ -29,7 +30,7 @@ end
 local function sample_is_intact()
   local size = call('ZCARD', ALL)
   if size == 0 then return true end
-  local from = now % math.max(1, size - SAMPLE + 1)
+  local from = now % math.max(1, size - SAMPLE + 1) -- the time stands in for a random number
   local ids = call('ZRANGE', ALL, string.format('%.0f', from), string.format('%.0f', from + SAMPLE - 1))
   fetch(ids)
   for _, id in ipairs(ids) do
@@ -54,15 +55,17 @@ local function partitions_match()
     or count_in_state('running') > MAX_CHECKED then
     return true
   end
-  local taken, held, others = permits_in_use(), 0, false
+  local taken = permits_in_use()
+  local held = 0
   for _, partition in ipairs(call('ZRANGE', PARTITIONS, 0, -1)) do
     local status = Partitions.read(partition)
     if status.running ~= (taken[partition] or 0) then return false end
     if status.held > 0 and not (status.recheck_at and call('SISMEMBER', HOLDING_LIMITS, status.name) == 1) then return false end
-    taken[partition], held = nil, held + status.held
+    taken[partition] = nil
+    held = held + status.held
   end
-  for _ in pairs(taken) do others = true end
-  return not others and held == count_in_state('held')
+  local has_unlisted_partition = next(taken) ~= nil
+  return not has_unlisted_partition and held == count_in_state('held')
 end
 
 local since, seen_by, seen, repaired = unpack(call('HMGET', DAMAGE, 'since', 'mender', 'seen', 'mended'))

@@ -31,8 +31,8 @@ local function remove_entry(id, member, job)
   end
 end
 
-local scanned = call(kind, key, cursor, 'COUNT', scan_count)
-local members, ids = scanned[2], {}
+local next_cursor, members = unpack(call(kind, key, cursor, 'COUNT', scan_count))
+local ids = {}
 for at = 1, #members, 2 do ids[#ids + 1] = id_of(members[at], members[at + 1]) end
 fetch(ids)
 for number, id in ipairs(ids) do
@@ -47,4 +47,4 @@ if group then
   flush()
   if call('EXISTS', key) == 0 then call('SREM', VERSION_GROUPS, group) end
 end
-return done(pack(scanned[1]))
+return done(pack(next_cursor))

@@ -2,17 +2,22 @@
 -- Recompute the held counts of partitions: [now, partitions], each [partition, names] with the names of the waitlists that may
 -- contain its jobs. Partitions that hold jobs are scheduled for a recheck.
 
-for _, each in ipairs(input[2]) do
+local partitions = input[2]
+for _, each in ipairs(partitions) do
   local partition, names = each[1], each[2]
-  local key, limit_name, limit_key = partition_key(partition), Partitions.split(partition)
+  local key = partition_key(partition)
+  local limit_name, limit_key = Partitions.split(partition)
   local held, sum = {}, 0
   for _, name in ipairs(names) do
     local total = waitlist_length('held', name)
-    if total > 0 then held[name:sub(1, -#partition - 2)] = total end
+    local queue_and_task = name:sub(1, -#partition - 2)
+    if total > 0 then held[queue_and_task] = total end
     sum = sum + total
   end
   for _, field in ipairs(call('HKEYS', key)) do
-    if (field == 'held' and sum == 0) or (field:find('\0', 1, true) and not held[field]) then call('HDEL', key, field) end
+    local is_stale_total = field == 'held' and sum == 0
+    local is_stale_task = field:find('\0', 1, true) and not held[field]
+    if is_stale_total or is_stale_task then call('HDEL', key, field) end
   end
   for field, total in pairs(held) do call('HSET', key, field, total) end
   if sum > 0 then

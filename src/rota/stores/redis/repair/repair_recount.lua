@@ -3,13 +3,13 @@
 -- entered it after `latest`. Returns the next cursor ("0" at the end) and the counts as [queue, task, jobs].
 
 local kind, name, cursor, scan_count, latest = unpack(input, 2, 6)
-local scanned = call(kind, base .. ':' .. name, cursor, 'COUNT', scan_count)
-local members, groups, reply = scanned[2], {}, {}
+local next_cursor, members = unpack(call(kind, base .. ':' .. name, cursor, 'COUNT', scan_count))
+local groups, reply = {}, {}
 
 local function count_in(packed)
   local task, queue = group_of(packed)
-  local group = groups[queue .. '\0' .. task] or {queue, task, 0}
-  group[3] = group[3] + 1
+  local group = groups[queue .. '\0' .. task] or {queue = queue, task = task, jobs = 0}
+  group.jobs = group.jobs + 1
   groups[queue .. '\0' .. task] = group
 end
 
@@ -29,5 +29,5 @@ else
     if job_cache[id] then count_in(job_cache[id]) end
   end
 end
-for _, group in pairs(groups) do reply[#reply + 1] = record(unpack(group)) end
-return done(array(2) .. pack(scanned[1]) .. list(reply))
+for _, group in pairs(groups) do reply[#reply + 1] = record(group.queue, group.task, group.jobs) end
+return done(array(2) .. pack(next_cursor) .. list(reply))

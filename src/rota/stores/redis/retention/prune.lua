@@ -7,30 +7,46 @@
 -- and how many jobs of that time it has left.
 
 local state, age, limit, offset, since, tasks, others, dry_run, most = unpack(input, 2, 10)
+local has_rule = tasks ~= nil
 local key = finished_key(state)
 local ids = call('ZRANGEBYSCORE', key, since or '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
-local reached = since and #ids > 0 and tonumber(call('ZSCORE', key, ids[#ids])) or since
-local deleted, plain_ids, plain_keys, halted, gone, tied = 0, {}, {}, {}, {}, 0
+local reached = since
+if since and #ids > 0 then reached = tonumber(call('ZSCORE', key, ids[#ids])) end
+
+local deleted = 0
+local plain_ids, plain_keys = {}, {} -- the jobs that are deleted together at the end
+local halted = {} -- without a rule: the jobs to put back into the index
+local gone = {} -- with a rule: the ids to remove from the index
+local tied = 0 -- with a rule: how many jobs stay that finished at `reached`
+
+-- The rule selects the jobs of its tasks, or with `others` those of all other tasks. It never selects a halted job.
+local function rule_selects(job)
+  local is_listed = tasks[job[TASK]] or false
+  return is_listed ~= others and not Links.is_halted(job)
+end
+
 fetch(ids)
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = Links.followers_key(id) end
 if #ids > 0 and call('EXISTS', unpack(followers_keys)) == 0 then may_be_followed = false end
+
 for _, id in ipairs(ids) do
   if deleted == most then
     reached, tied = tonumber(call('ZSCORE', key, id)), 0
     break
   end
   local job = load(id)
-  local selected = job and tasks and (tasks[job[TASK]] or false) ~= others and not Links.is_halted(job)
-  local stays = tasks and (dry_run or (job and not selected))
-  if tasks and not stays then gone[#gone + 1] = id end
+  local selected = has_rule and job and rule_selects(job)
+  local stays = has_rule and (dry_run or (job and not selected))
+  if has_rule and not stays then gone[#gone + 1] = id end
   if stays then
-    if selected then deleted = deleted + 1 end
-    if (job and job[FINISHED] or tonumber(call('ZSCORE', key, id))) == reached then tied = tied + 1 end
+    if selected then deleted = deleted + 1 end -- a dry run only counts
+    local finished_at = job and job[FINISHED] or tonumber(call('ZSCORE', key, id))
+    if finished_at == reached then tied = tied + 1 end
   elseif not job then
     drop_missing(id)
   elseif Links.is_halted(job) then
-    halted[#halted + 1] = {job[FINISHED], id}
+    halted[#halted + 1] = {id = id, finished_at = job[FINISHED]}
   elseif job[STATE] == state then
     if job[PLAIN] and job[CLAIM] == 1 then -- it has no attempt records, texts or links, so one command deletes all such jobs
       Links.keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
@@ -44,15 +60,19 @@ for _, id in ipairs(ids) do
     deleted = deleted + 1
   end
 end
+
 if #plain_keys > 0 then call('DEL', unpack(plain_keys)) end
 if #plain_ids > 0 and call('EXISTS', LOGGED) == 1 and call('SREM', LOGGED, unpack(plain_ids)) > 0 then
-  for number, id in ipairs(plain_ids) do plain_keys[number] = logs_key(id) end
-  call('DEL', unpack(plain_keys))
+  local log_keys = {}
+  for number, id in ipairs(plain_ids) do log_keys[number] = logs_key(id) end
+  call('DEL', unpack(log_keys))
 end
-if tasks then
+
+if has_rule then
   if #gone > 0 then call('ZREM', key, unpack(gone)) end
-  return done(record(deleted, #ids == limit, reached, reached == since and offset + tied or tied))
+  if reached == since then tied = offset + tied end -- earlier calls left jobs of the same time
+  return done(record(deleted, #ids == limit, reached, tied))
 end
 if #ids > 0 then call('ZREMRANGEBYRANK', key, offset, offset + #ids - 1) end
-for _, each in ipairs(halted) do call('ZADD', key, unpack(each)) end
+for _, each in ipairs(halted) do call('ZADD', key, each.finished_at, each.id) end
 return done(record(deleted, #ids == limit, #halted))

@@ -1,5 +1,6 @@
 -- flags: none
 -- Replace the positions of the pruning rules: [now, positions].
 
-call('SET', base .. ':pruning', input[2])
+local positions = input[2]
+call('SET', base .. ':pruning', positions)
 return done(pack(nil))

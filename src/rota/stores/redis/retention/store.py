@@ -56,7 +56,9 @@ class RedisRetention(RedisFeature):
         dry_run: bool = False,
         out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
-        total, offset, more, tasks = 0, 0, True, dict.fromkeys(rule.tasks, True)
+        tasks = dict.fromkeys(rule.tasks, True)  # a set, as Lua has them
+        total = offset = 0
+        more = True
         while more and total < limit:
             terms = (since, tasks, rule.others, dry_run, limit - total)
             reply = self._ready().run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *terms, now=now)

@@ -1,4 +1,7 @@
 -- flags: read-only
 -- Return the current time, and the declared and the stored schedule under one field: [now, field].
 
-return done(array(3) .. pack(now) .. (call('HGET', SCHEDULES, input[2]) or NIL) .. pack(call('HGET', STORED, input[2]) or nil))
+local field = input[2]
+local declared = call('HGET', SCHEDULES, field) or NIL -- stored packed
+local stored = call('HGET', STORED, field) or nil
+return done(array(3) .. pack(now) .. declared .. pack(stored))

@@ -2,9 +2,11 @@
 -- Import stored schedules: [now, lock_id, schedules], each [field, text, next run, required layout]. Returns whether the store
 -- has this lock.
 
-if call('HGET', TRANSFER_LOCK, 'id') ~= input[2] then return done(pack(false)) end
-for _, each in ipairs(input[3]) do
-  if each[4] then require_version(each[4]) end
-  put_stored(each[1], each[2], each[3])
+local lock_id, schedules = input[2], input[3]
+if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(false)) end
+for _, schedule in ipairs(schedules) do
+  local field, text, next_run, layout = unpack(schedule, 1, 4)
+  if layout then require_version(layout) end
+  put_stored(field, text, next_run)
 end
 return done(pack(true))

@@ -1,6 +1,10 @@
 -- flags: none
 -- Update the schedules that are unchanged since they were read: [now, changes], each [before, after]. Returns whether each was.
 
+local changes = input[2]
 local reply = {}
-for at, change in ipairs(input[2]) do reply[at] = pack(swap_schedule(change[1], change[2])) end
+for at, change in ipairs(changes) do
+  local before, after = change[1], change[2]
+  reply[at] = pack(swap_schedule(before, after))
+end
 return done(list(reply))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Literal
 
 from msgspec import msgpack
 from msgspec.structs import replace
@@ -56,19 +57,21 @@ class RedisSchedules(RedisFeature):
             at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
             before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
             after = change(before, at)
-            write: tuple[object, ...] | None
-            if after.stored is None:
-                write = None if text is None else ()
-            else:
-                write = None if after.stored == before.stored else (*_entry(revised(after.stored)), _layout(after.stored))
-            new = None if after.declared == declared else after.declared
-            purge = declared is not None and after.declared is None
-            if write is None and new is None and not purge:
+            action = _stored_action(text is not None, before.stored, after.stored)
+            stored = None
+            if after.stored is not None and action == "put":
+                stored = (*_entry(revised(after.stored)), _layout(after.stored))
+            keeps_declared = after.declared == declared
+            if action == "keep" and keeps_declared:
                 return False
             revision = None if text is None else text[:_REVISION_LENGTH]
-            # Deleting must work in a server that is out of memory.
-            script = "delete_schedule" if write == () and after.declared == declared else "change_schedule"
-            if msgpack.decode(client.run(script, _field(key), revision, write, declared, new, purge, now=now), type=bool):
+            if action == "delete" and keeps_declared:  # this script also runs in a server that is out of memory
+                reply = client.run("delete_schedule", _field(key), revision, now=now)
+            else:
+                new = None if keeps_declared else after.declared
+                purge = declared is not None and after.declared is None
+                reply = client.run("change_schedule", _field(key), revision, action, stored, declared, new, purge, now=now)
+            if msgpack.decode(reply, type=bool):
                 return True
 
     def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
@@ -93,21 +96,13 @@ class RedisSchedules(RedisFeature):
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
         client = self._ready()
-        sent = [
-            (
-                _field(run.before.key),
-                run.before.revision,
-                *_entry(revised(replace(run.before, state=run.after))),
-                run.job and records.encode_job(run.job),
-            )
-            for run in runs
-        ]
-        replies = zip(runs, _runs_reply(client.run("enqueue_runs", sent, now=now)), strict=True)
-        return {
-            run.before.key: None if run.job is None else _inserted(run.job, holder)
-            for run, (advanced, holder) in replies
-            if advanced
-        }
+        encoded = [_encode_run(run) for run in runs]
+        replies = _runs_reply(client.run("enqueue_runs", encoded, now=now))
+        results: dict[ScheduleKey, Inserted | None] = {}
+        for run, (advanced, holder) in zip(runs, replies, strict=True):
+            if advanced:
+                results[run.before.key] = None if run.job is None else _inserted(run.job, holder)
+        return results
 
     def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
         for batch in batched(schedules):
@@ -122,12 +117,28 @@ class RedisSchedules(RedisFeature):
         _load(self._ready(), "load_schedules", seal, list(schedules))
 
 
+def _stored_action(
+    exists: bool, before: StoredSchedule | None, after: StoredSchedule | None
+) -> Literal["keep", "delete", "put"]:
+    """Return what a change does to the stored schedule. One that cannot be decoded exists although `before` is `None`."""
+    if after is None:
+        return "delete" if exists else "keep"
+    return "keep" if after == before else "put"
+
+
 def _load(client: Client, script: str, lock_id: str, rows: Sequence[object]) -> None:
     transfer_lock.check_held(current_lock(client), lock_id)
     if not msgpack.decode(client.run(script, lock_id, rows), type=bool):
         raise StoreError(
             "this store is not sealed for importing schedules: another `rota move` may have completed the transfer"
         )
+
+
+def _encode_run(run: ScheduledRun) -> tuple[object, ...]:
+    """Return [field, revision, text, next run, job]."""
+    text, next_run = _entry(revised(replace(run.before, state=run.after)))
+    job = None if run.job is None else records.encode_job(run.job)
+    return _field(run.before.key), run.before.revision, text, next_run, job
 
 
 def _inserted(job: NewJob, holder: str | None) -> Inserted:

@@ -6,6 +6,7 @@
 local duration, after, scan_count = unpack(input, 2, 4)
 if after == '' then
   local created = math.max(0, math.floor((now - duration) / 1000) - 5000)
+  -- The twelve hexadecimal digits are formatted in two parts, because `%x` may take only 32 bits.
   after = string.format('%07x%05x', math.floor(created / 2 ^ 20), created % 2 ^ 20)
 end
 local ids = call('ZRANGEBYLEX', ALL, '(' .. after, '+', 'LIMIT', 0, scan_count)

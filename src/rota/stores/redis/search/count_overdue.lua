@@ -12,9 +12,9 @@ for _, id in ipairs(ids) do
   if job_cache[id] then
     local task, queue = group_of(job_cache[id])
     local name = queue .. '\0' .. task
-    groups[name] = groups[name] or {queue, task, 0}
-    groups[name][3] = groups[name][3] + 1
+    groups[name] = groups[name] or {queue = queue, task = task, jobs = 0}
+    groups[name].jobs = groups[name].jobs + 1
   end
 end
-for _, group in pairs(groups) do reply[#reply + 1] = record(unpack(group)) end
+for _, group in pairs(groups) do reply[#reply + 1] = record(group.queue, group.task, group.jobs) end
 return done(array(2) .. pack(total) .. list(reply))

@@ -36,10 +36,13 @@ def failures(client: Client, limit: int) -> list[FailedJob]:
 def failures_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
     found: dict[str, FailedJob] = {}
     counts: Counter[str] = Counter()
-    offset, examined = 0, MAX_PER_SCRIPT
-    while examined == MAX_PER_SCRIPT and (wanted := {task: True for task in tasks if counts[task] < each}):
+    offset = 0
+    while wanted := {task: True for task in tasks if counts[task] < each}:
         examined, jobs = _read(client, "failures", offset, MAX_PER_SCRIPT, _MAX_BYTES, wanted, queue)
-        found |= {job.id: job for job in _within((job for job in jobs if job.id not in found), counts, each)}
+        new_jobs = (job for job in jobs if job.id not in found)
+        found |= {job.id: job for job in _within(new_jobs, counts, each)}
+        if examined != MAX_PER_SCRIPT:
+            break
         offset += examined
     return list(found.values())
 
@@ -51,19 +54,32 @@ def retrying(client: Client, limit: int) -> list[FailedJob]:
 
 def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
     jobs, is_whole = _retrying(client, _MAX_EXAMINED, queue, dict.fromkeys(tasks, True), queue)
-    return (list if is_whole else Partial)(_within(jobs, Counter(), each))
+    kept = list(_within(jobs, Counter(), each))
+    return kept if is_whole else Partial(kept)
 
 
 def _retrying(client: Client, most: int, queue: str | None, *selection: object) -> tuple[list[FailedJob], bool]:
-    """Examine the first scheduled and the first due jobs. Also return whether those were all."""
-    indexes = ([State.SCHEDULED], [State.QUEUED, State.HELD])
-    firsts = [list(islice(chain.from_iterable(index_pages(client, states, queue)), most + 1)) for states in indexes]
-    batches = batched(sorted({id for ids in firsts for id in ids[:most]}, reverse=True))
-    jobs = [job for batch in batches for job in _read(client, "retrying", batch, _MAX_BYTES, *selection)[1]]
-    return jobs, all(len(ids) <= most for ids in firsts)
+    """Return the retrying jobs among the first `most` scheduled and due jobs, and whether no job was left unexamined.
+
+    `selection` is the optional `tasks` and `queue` of `retrying.lua`.
+    """
+    ids: set[str] = set()
+    is_whole = True
+    for states in ([State.SCHEDULED], [State.QUEUED, State.HELD]):
+        indexed = chain.from_iterable(index_pages(client, states, queue))
+        first_ids = list(islice(indexed, most + 1))
+        ids.update(first_ids[:most])
+        if len(first_ids) > most:
+            is_whole = False
+    jobs: list[FailedJob] = []
+    for batch in batched(sorted(ids, reverse=True)):
+        _, found = _read(client, "retrying", batch, _MAX_BYTES, *selection)
+        jobs += found
+    return jobs, is_whole
 
 
 def _within(jobs: Iterable[FailedJob], counts: Counter[str], each: int) -> Iterator[FailedJob]:
+    """Yield up to `each` jobs per task. `counts` has the jobs seen so far, and is updated."""
     for job in jobs:
         counts[job.task] += 1
         if counts[job.task] <= each:

@@ -5,7 +5,7 @@
 -- and the jobs.
 
 local filter, before, scan_count, limit, max_bytes, preview_bytes = unpack(input, 2, 7)
-local task, key = filter[3], filter[4]
+local _, _, task, key = unpack(filter, 1, 4)
 
 -- Add the debounced jobs that a worker of 0.6.0 has claimed, and so removed from the key index, unless they have succeeded.
 local function with_debounced(ids)
@@ -19,24 +19,32 @@ local function with_debounced(ids)
   return ids
 end
 
-local index, prefix, newest, oldest = ALL, '', '+', '-'
-if key then index, prefix, newest, oldest = KEY_INDEX, key_member(key, ''), '(' .. key .. '\1', '[' .. key_member(key, '') end
-local found = matching(filter)
+-- The index to scan, what precedes the id in its members, and the bounds of the scan.
+local index, prefix = ALL, ''
+local newest, oldest = '+', '-'
+if key then
+  index, prefix = KEY_INDEX, key_member(key, '')
+  newest, oldest = '(' .. key .. '\1', '[' .. prefix
+end
+if before then newest = '(' .. prefix .. before end
+
+local matches = matching(filter)
 local reply, scanned_count, bytes = {}, 0, 0
 local last
-local ids = call('ZREVRANGEBYLEX', index, before and '(' .. prefix .. before or newest, oldest, 'LIMIT', 0, scan_count)
+local ids = call('ZREVRANGEBYLEX', index, newest, oldest, 'LIMIT', 0, scan_count)
 if key then
   for at, member in ipairs(ids) do ids[at] = member:sub(#prefix + 1) end
   if task then ids = with_debounced(ids) end
 end
 fetch(ids)
 for _, id in ipairs(ids) do
-  local job, packed = found(id)
+  local job, packed = matches(id)
   if job then
     reply[#reply + 1] = job_reply(id, job, packed, preview_bytes)
     bytes = bytes + #reply[#reply]
   end
-  last, scanned_count = id, scanned_count + 1
+  last = id
+  scanned_count = scanned_count + 1
   if #reply == limit or bytes > max_bytes then break end
 end
 if scanned_count == #ids and #ids < scan_count then last = nil end

@@ -71,9 +71,9 @@ def find(client: Client, which: Filter, limit: int, before: str | None, cut: int
         limit = min(limit, indexed.matching)  # avoids scanning for more jobs than exist
     if indexed.size is None or len(which.states) != 1 or State.HELD in which.states:
         return _scan(client, which, limit, start, cut).rows
-    scan = _scan(
-        client, which, limit, start, cut, max_scanned=indexed.size if _needs_decoding(which) else indexed.size // _ID_SPEEDUP
-    )
+    # Scan all jobs for about as long as a scan of the state's index would take, and then change to that index.
+    max_scanned = indexed.size if _needs_decoding(which) else indexed.size // _ID_SPEEDUP
+    scan = _scan(client, which, limit, start, cut, max_scanned)
     if scan.before is None:
         return scan.rows
     return scan.rows + _scan_by_state(client, which, limit - len(scan.rows), scan.before, cut)

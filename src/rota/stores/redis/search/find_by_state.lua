@@ -23,8 +23,10 @@ local function sum_counters()
     local each_queue, each_task, state = numbers[at]:match('^(%Z*)%z(%Z*)%z(%Z*)$')
     local number, entry = tonumber(numbers[at + 1]), requested[state]
     if entry then
-      if state ~= 'queued' or not queue or each_queue == queue then entry.size = (entry.size or 0) + number end
-      if (not queue or each_queue == queue) and (not task or each_task == task) then
+      local in_queue = not queue or each_queue == queue
+      -- Only the queued jobs are read queue by queue.
+      if state ~= 'queued' or in_queue then entry.size = (entry.size or 0) + number end
+      if in_queue and (not task or each_task == task) then
         entry.matching = (entry.matching or 0) + number
       end
     end
@@ -48,18 +50,15 @@ local function take_waitlists(kind, names)
   end
 end
 
-local function take_all()
-  for state, entry in pairs(requested) do
-    if not entry.matching then -- no matching jobs in this state
-    elseif state == 'queued' then
-      take_waitlists(state, queue and {queue} or call('SMEMBERS', base .. ':queued'))
-    elseif state == 'held' then
-      take_waitlists(state, call('SMEMBERS', base .. ':held'))
-    elseif state == 'running' then
-      for _, each in ipairs(running_workers()) do take(call('HKEYS', running_key(each))) end
-    else
-      take(call('ZRANGE', state == 'scheduled' and SCHEDULED or finished_key(state), 0, -1))
-    end
+local function take_state(state)
+  if state == 'queued' then
+    take_waitlists(state, queue and {queue} or call('SMEMBERS', base .. ':queued'))
+  elseif state == 'held' then
+    take_waitlists(state, call('SMEMBERS', base .. ':held'))
+  elseif state == 'running' then
+    for _, each in ipairs(running_workers()) do take(call('HKEYS', running_key(each))) end
+  else
+    take(call('ZRANGE', state == 'scheduled' and SCHEDULED or finished_key(state), 0, -1))
   end
 end
 
@@ -70,18 +69,21 @@ elseif call('HLEN', COUNTS) > groups then
 else
   sum_counters()
   if size > max_ids then return done(record(nil, false, matched, size)) end
-  take_all()
+  for state, entry in pairs(requested) do
+    if entry.matching then take_state(state) end
+  end
 end
 
 table.sort(ids, function(one, other) return one > other end)
-local found, reply, bytes = matching(filter), {}, 0
+local matches = matching(filter)
+local reply, bytes = {}, 0
 for first = 1, #ids, FETCH_BATCH do
   local batch = {unpack(ids, first, math.min(first + FETCH_BATCH - 1, #ids))}
   fetch(batch)
   for _, id in ipairs(batch) do
     if #reply == limit or bytes > max_bytes then break end
     if not before or id < before then
-      local job, packed = found(id)
+      local job, packed = matches(id)
       if job then
         reply[#reply + 1] = job_reply(id, job, packed, preview_bytes)
         bytes = bytes + #reply[#reply]

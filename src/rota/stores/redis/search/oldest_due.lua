@@ -37,8 +37,11 @@ for number, step in ipairs(steps) do
       end
     end
   end
-  local ended = #step < 2 * scans[number][4]
-  reply[number] = array(3) .. pack(not ended and step[#step - 1] or nil, not ended and tonumber(step[#step]) or nil)
-    .. list(firsts)
+  local _, _, _, total = unpack(scans[number], 1, 4)
+  local last_id, last_due
+  if #step >= 2 * total then -- the page is full, so the index may go on
+    last_id, last_due = step[#step - 1], tonumber(step[#step])
+  end
+  reply[number] = array(3) .. pack(last_id, last_due) .. list(firsts)
 end
 return done(list(reply))

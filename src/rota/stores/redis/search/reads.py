@@ -35,7 +35,9 @@ def scan(
     client: Client, which: Filter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[tuple[list[str], set[str]]]:
     """Yield batches of ids and those that match. Scans all jobs while many match, then changes to the state indexes."""
-    argument, step, may_use_indexes = _argument(which, attempted), _FIRST_STEP, which != Filter()
+    argument = _argument(which, attempted)
+    step = _FIRST_STEP
+    may_use_indexes = which != Filter()
     while True:
         ids, matching = _scanned(client.run("scan", argument, before, step, None, oldest_first))
         yield ids, set(matching)
@@ -47,32 +49,36 @@ def scan(
             if (states := _indexed_states(client, which)) is not None:
                 break
     for batch in batched(_indexed(client, states, which, before, oldest_first)):
-        yield batch, set(_scanned(client.run("scan", argument, None, None, batch))[1])
+        _, matching = _scanned(client.run("scan", argument, None, None, batch))
+        yield batch, set(matching)
 
 
 def scan_text(
     client: Client, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
     """Scan the state indexes if they are small enough, and otherwise all jobs."""
-    argument, patterns = _argument(which, attempted), [_lua_pattern(each) for each in text.patterns]
+    argument = _argument(which, attempted)
+    patterns = [_lua_pattern(each) for each in text.patterns]
     states = _indexed_states(client, which) if which.states else None
-    left = None if states is None else _indexed(client, states, which, before, oldest_first)
-    while left != []:
-        batch = left and left[:MAX_PER_SCRIPT]
+    use_indexes = states is not None
+    ids_left = [] if states is None else _indexed(client, states, which, before, oldest_first)
+    while ids_left or not use_indexes:
+        batch = ids_left[:MAX_PER_SCRIPT] if use_indexes else None  # without ids, the script continues from `before`
         reply = client.run("scan_text", argument, before, MAX_PER_SCRIPT, batch, oldest_first, patterns, text.keeps_escaped)
         taken, examined, before, ids = _text_reply(reply)
         if before is not None:
             yield ScanStep(list(map(canonical_id, ids)), examined, canonical_id(before))
         if examined == taken < MAX_PER_SCRIPT:
             return
-        left = left and left[examined:]
+        ids_left = ids_left[examined:]
 
 
 def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
     score = id = None
     if after is not None:
-        score, id = str(after[0]), compact_id(after[1])
-        after = int(float(score)), after[1]  # a score rounds a time that is centuries away
+        after_due, after_id = after
+        score, id = str(after_due), compact_id(after_id)
+        after = int(float(score)), after_id  # a score rounds a time that is centuries away
     while True:
         found = _scheduled(client.run("scan_scheduled", _argument(which, False), score, id, _FIRST_STEP))
         for score, id, matches in found:
@@ -85,6 +91,7 @@ def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | No
 
 
 def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:
+    """Return the filter as scripts take it: [states, queue, task, key, worker, attempted]."""
     return [state.value for state in which.states] or None, which.queue, which.task, None, None, attempted
 
 
@@ -96,16 +103,17 @@ def _lua_pattern(pattern: TextPattern) -> tuple[str, bool]:
 
 
 def _any_of(letters: str) -> str:
-    """A class takes one byte, so it is repeated for each byte of the longest letter."""
+    """Return a Lua pattern for one of these letters. A Lua class matches one byte, so it is repeated for longer letters."""
     shortest, *_, longest = sorted(len(each.encode()) for each in letters)
     return f"[{letters}]" * shortest + f"[{letters}]?" * (longest - shortest)
 
 
 def _indexed(client: Client, states: list[State], which: Filter, before: str | None, oldest_first: bool) -> list[str]:
+    """Return the ids in the indexes of these states that follow `before`, in the order of the scan."""
     ids = {id for page in index_pages(client, states, which.queue) for id in page}
-    return sorted(
-        (id for id in ids if before is None or (id > before if oldest_first else id < before)), reverse=not oldest_first
-    )
+    if oldest_first:
+        return sorted(id for id in ids if before is None or id > before)
+    return sorted((id for id in ids if before is None or id < before), reverse=True)
 
 
 def _indexed_states(client: Client, which: Filter) -> list[State] | None:

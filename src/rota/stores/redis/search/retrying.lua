@@ -1,12 +1,21 @@
 -- flags: read-only
 -- Return those of these jobs that wait after a failed attempt: [now, ids, max_bytes, tasks, queue]. See `failures`.
 
-local ids, max_bytes = unpack(input, 2, 3)
+local ids, max_bytes, tasks, queue = unpack(input, 2, 5)
+
+-- Return a selected job, unless its header shows that it was never claimed.
+local function load_if_selected(id)
+  local packed = job_cache[id]
+  if not packed then return nil end
+  local _, claims = plain_header(packed)
+  if claims == 0 or not is_selected(id, tasks, queue) then return nil end
+  return load(id)
+end
+
 local reply = {}
 fetch_intact(ids)
 for _, id in ipairs(ids) do
-  local packed = job_cache[id]
-  local job = packed and select(2, plain_header(packed)) ~= 0 and is_selected(id, input[4], input[5]) and load(id)
+  local job = load_if_selected(id)
   if job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and is_attempted(id, job) then
     local last = call('LRANGE', attempts_key(id), -1, -1)[1]
     local _, _, _, ended_at, _, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)

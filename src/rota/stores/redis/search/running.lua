@@ -12,10 +12,11 @@ for _, worker in ipairs(workers) do
     scanned_count = scanned_count + 1
     local job = cmsgpack.unpack(packed)
     local name = job[QUEUE] .. '\0' .. job[TASK]
-    local group = groups[name] or {job[QUEUE], job[TASK], 0, job[DUE]}
-    group[3], group[4] = group[3] + 1, math.min(group[4], job[DUE])
+    local group = groups[name] or {queue = job[QUEUE], task = job[TASK], jobs = 0, oldest = job[DUE]}
+    group.jobs = group.jobs + 1
+    group.oldest = math.min(group.oldest, job[DUE])
     groups[name] = group
   end
-  for _, group in pairs(groups) do reply[#reply + 1] = record(worker, unpack(group)) end
+  for _, group in pairs(groups) do reply[#reply + 1] = record(worker, group.queue, group.task, group.jobs, group.oldest) end
 end
 return done(array(2) .. pack(covered) .. list(reply))

@@ -6,20 +6,21 @@
 local SCAN_STEP = 500
 
 local filter, kind, keys, at, cursor, before, floor = unpack(input, 2, 8)
+local _, queue, task, _, worker = unpack(filter, 1, 5)
 local scanned_count, ids = 0, {}
 repeat
-  local scanned = call(kind, base .. ':' .. keys[at], cursor, 'COUNT', SCAN_STEP)
-  local members = scanned[2]
+  local next_cursor, members = unpack(call(kind, base .. ':' .. keys[at], cursor, 'COUNT', SCAN_STEP))
   for number = 1, #members, 2 do
     local id = members[number]
     if (not before or id < before) and (not floor or id > floor) then ids[#ids + 1] = id end
   end
-  scanned_count, cursor = scanned_count + #members / 2 + 1, scanned[1]
+  scanned_count = scanned_count + #members / 2 + 1 -- an empty page counts too, so that the loop is bounded
+  cursor = next_cursor
   if cursor == '0' then at = at + 1 end
 until scanned_count >= SCAN_STEP or at > #keys
 
 local found = ids
-if filter[2] or filter[3] or filter[5] then
+if queue or task or worker then
   local matches = matching(filter)
   found = {}
   fetch(ids)

@@ -8,11 +8,13 @@ local MAX_TEXT_BYTES = 500000
 local filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped = unpack(input, 2, 8)
 if oldest_first and not ids then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
 ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
-local matches, found, examined, bytes = matching(filter), {}, 0, 0
+local matches = matching(filter)
+local found, examined, bytes = {}, 0, 0
 
 -- Return what a search reads of a job outside its packed form.
 local function other_texts(id, packed)
-  if select(2, plain_header(packed)) == 0 then return '' end
+  local _, claims = plain_header(packed)
+  if claims == 0 then return '' end -- a plain job that was never claimed has no other texts
   local job, text = load(id), ''
   for _, field in ipairs({ARGS, CONTEXT, REASON}) do
     if job[field] == true then text = text .. '\0' .. (call('HGET', texts_key(id), field) or '') end
@@ -20,9 +22,11 @@ local function other_texts(id, packed)
   return job[REASON] and text .. '\0' .. last_error_type(id) or text
 end
 
+-- Whether a text has every pattern. With `keeps_escaped`, a text with a Unicode escape passes too, since that may hide a match.
 local function may_match(text)
-  for _, pattern in ipairs(patterns) do
-    if not text:find(pattern[1], 1, pattern[2]) then return keeps_escaped and text:find('\\u', 1, true) end
+  for _, each in ipairs(patterns) do
+    local pattern, is_plain_text = each[1], each[2]
+    if not text:find(pattern, 1, is_plain_text) then return keeps_escaped and text:find('\\u', 1, true) end
   end
   return true
 end

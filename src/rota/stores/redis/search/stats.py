@@ -170,18 +170,12 @@ def first_dues(
     """Return the oldest due time of each group, except running ones. Without `by_task`, a group is a queue and a state."""
     searches = _searches(client, groups)
     scanned = 0
-    while scanned < max_scanned and (scans := [(search, cursor) for search in searches.values() for cursor in search.open]):
+    while scanned < max_scanned:
+        scans = [(search, cursor) for search in searches.values() for cursor in search.open]
+        if not scans:
+            break
         for batch in _batches(scans):
-            requested = [(cursor.key, cursor.id, cursor.due if cursor.id else None, search.step) for search, cursor in batch]
-            for (search, cursor), (id, due, firsts) in zip(
-                batch, _oldest_due(client.run("oldest_due", requested)), strict=True
-            ):
-                for queue, task, at in firsts:
-                    search.record(Group(queue, task if by_task else "", search.state), at)
-                if id is None or due is None:
-                    search.cursors.remove(cursor)
-                else:
-                    cursor.id, cursor.due = id, due
+            _advance(client, batch, by_task)
         scanned += sum(search.step for search, _ in scans)
         for search in searches.values():
             search.grow()
@@ -193,6 +187,19 @@ def first_dues(
     for search in cut_off:
         dues |= _search_from_end(client, search, by_task, max_scanned // len(cut_off))
     return dues
+
+
+def _advance(client: Client, scans: Sequence[tuple[Search, Cursor]], by_task: bool) -> None:
+    """Move each cursor one step, and record the due times that it passes. A cursor at the end of its index is removed."""
+    requested = [(cursor.key, cursor.id, cursor.due if cursor.id else None, search.step) for search, cursor in scans]
+    replies = _oldest_due(client.run("oldest_due", requested))
+    for (search, cursor), (id, due, firsts) in zip(scans, replies, strict=True):
+        for queue, task, at in firsts:
+            search.record(Group(queue, task if by_task else "", search.state), at)
+        if id is None or due is None:
+            search.cursors.remove(cursor)
+        else:
+            cursor.id, cursor.due = id, due
 
 
 def _search_from_end(client: Client, search: Search, by_task: bool, max_scanned: int) -> dict[Group, Micros]:
@@ -227,7 +234,8 @@ def _searches(client: Client, groups: Iterable[Group]) -> Mapping[tuple[State, s
     held = names(client, "held") if any(state is State.HELD for state, _ in searches) else []
     for state, waitlist_names in ((State.QUEUED, queues), (State.HELD, held)):
         for name, key in waitlists(client, state.value, waitlist_names):
-            search = searches.get((state, name.partition("\0")[0]))
+            queue, _, _ = name.partition("\0")
+            search = searches.get((state, queue))
             if search is not None:
                 search.cursors.append(Cursor(key))
     for (state, _), search in searches.items():

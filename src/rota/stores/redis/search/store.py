@@ -68,7 +68,8 @@ class RedisSearch(RedisFeature):
         client = self._ready()
         stored, now = stats.counters(client, now)
         groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
-        overdue = _count_overdue(client, {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}, now)
+        scheduled = {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}
+        overdue = _count_overdue(client, scheduled, now)
         return [
             UnfinishedCount(
                 each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state]
@@ -96,8 +97,8 @@ class RedisSearch(RedisFeature):
         return reads.scan_text(self._ready(), which, text, start and records.compact_id(start), oldest_first, attempted)
 
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-        """It examines all jobs. An index would lack those that processes of the last release enqueue or hand over."""
-        member = OWNER.add(None, owner)[1:-1]
+        """Search the text of all jobs. An index would lack those that processes of the last release enqueue or hand over."""
+        member = OWNER.add(None, owner)[1:-1]  # the owner's entry in a context, without the braces of the JSON object
         return self.scan_text(which, TextFilter((tuple(member),), keeps_escaped=False), before)
 
     def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
@@ -134,5 +135,7 @@ def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) 
     uncounted = max(0, total - offset)
     unexamined = max(1, sum(scheduled.values()) - offset)
     for group, jobs in scheduled.items():
-        counted[group] = min(jobs, counted[group] + round(max(0, jobs - counted[group]) * uncounted / unexamined))
+        unexamined_in_group = max(0, jobs - counted[group])
+        estimate = round(unexamined_in_group * uncounted / unexamined)
+        counted[group] = min(jobs, counted[group] + estimate)
     return counted

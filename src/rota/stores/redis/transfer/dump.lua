@@ -16,5 +16,5 @@ for _, id in ipairs(ids) do
     reply[#reply + 1] = exported
   end
 end
-local none = #reply == 0 and #ids == limit -- the job keys were deleted
-return done(array(2) .. pack(none and ids[#ids] or nil) .. list(reply))
+local all_deleted = #reply == 0 and #ids == limit
+return done(array(2) .. pack(all_deleted and ids[#ids] or nil) .. list(reply))

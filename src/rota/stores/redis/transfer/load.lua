@@ -7,6 +7,7 @@
 local lock_id, jobs = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
 
+-- Find the new jobs and check their unique keys, before anything is written.
 local ids, fresh, keys = {}, {}, {}
 for number, each in ipairs(jobs) do ids[number] = each[1] end
 fetch(ids)
@@ -28,13 +29,20 @@ local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and Links.holds_place(job) then call('ZADD', Links.sequence_key(job[SEQUENCE]), ticket or 0, id) end
   if Links.is_halted(job) then call('SADD', HALTED, id) end
-  for _, each in ipairs(kept) do call('HSET', Links.kept_key(each[1]), 'outcome', record(unpack(each, 2, 5))) end
+  for _, each in ipairs(kept) do
+    local parent, task, state, result, reason = unpack(each, 1, 5)
+    call('HSET', Links.kept_key(parent), 'outcome', record(task, state, result, reason))
+  end
   for _, each in ipairs(links) do
     local name, n, link, uncounted = unpack(each)
     Links.add(id, name, n, link)
     if name:sub(-#ENVELOPE) == ENVELOPE then require_version(ENVELOPES_VERSION) end
     if not link[OUTCOME] then call('HSET', AWAITED, link[PARENT], 1) end
-    if uncounted or not link[OUTCOME] then Links.add_work(uncounted and COUNT or ARM, id, Links.field(name, n)) end
+    if uncounted then
+      Links.add_work(COUNT, id, Links.field(name, n))
+    elseif not link[OUTCOME] then
+      Links.add_work(ARM, id, Links.field(name, n))
+    end
     if not link[OUTCOME] and name ~= '' and job[STATE] == 'cancelled' then Links.add_work(ABANDON, id, link[PARENT]) end
   end
 end
@@ -54,9 +62,13 @@ for _, each in ipairs(jobs) do
     if given_key(job) then add(KEY_INDEX, 0, key_member(given_key(job), id)) end
     for _, attempt in ipairs(attempts) do
       call('RPUSH', attempts_key(id), record(unpack(attempt, 1, 9)))
-      if attempt[10] then record_cause(id, attempt[1], attempt[10]) end
+      local claim, cause = attempt[1], attempt[10] -- the cause is stored apart from the attempt's record
+      if cause then record_cause(id, claim, cause) end
     end
-    for _, log in ipairs(logs) do call('HSET', logs_key(id), log[1], record(unpack(log))) end
+    for _, log in ipairs(logs) do
+      local claim, attempt, data = unpack(log)
+      call('HSET', logs_key(id), claim, record(claim, attempt, data))
+    end
     if #logs > 0 then call('SADD', LOGGED, id) end
     if job[LINKED] or job[SEQUENCE] then load_links(id, job, links, ticket, kept) end
     add(ALL, 0, id)

@@ -31,8 +31,8 @@ _loaded = msgpack.Decoder(int | str | None).decode
 
 class RedisTransfer(RedisFeature):
     def seal(self, seal: TransferLock) -> None:
-        texts = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
-        present = _present(self._ready().run("transfer_lock", seal.id, seal.run, *texts, seal.done, seal.takes_over))
+        refusal, text = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
+        present = _present(self._ready().run("transfer_lock", seal.id, seal.run, refusal, text, seal.done, seal.takes_over))
         transfer_lock.check_acquirable(None if present is None else transfer_lock.from_json(present), seal)
 
     def unseal(self, seal: TransferLock) -> bool:
@@ -91,10 +91,19 @@ def _exported(
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
     """Return [id, fields, attempts, links, ticket, kept, uses signals, logs]."""
     job, start = exported.job, exported.start
-    values: dict[str, Any] = {name: None if (value := getattr(job, name)) is False else value for name in records.STORED}
-    values |= {"plain": False, "looks": exported.looks or None, "partition": job.held_by, "permits": exported.places or None}
-    values |= {"exact": records.exact_digits(job.due), "linked": bool(exported.links) or None}
-    values["cancelled_by"] = job.cancelled_by and records.compact_id(job.cancelled_by)
+    values: dict[str, Any] = {}
+    for name in records.STORED:
+        value = getattr(job, name)
+        values[name] = None if value is False else value
+    values |= {
+        "plain": False,
+        "looks": exported.looks or None,
+        "partition": job.held_by,
+        "permits": exported.places or None,
+        "exact": records.exact_digits(job.due),
+        "linked": bool(exported.links) or None,
+        "cancelled_by": job.cancelled_by and records.compact_id(job.cancelled_by),
+    }
     if start is not None:
         values |= {"start_claim": start.claim, "at_most_once": start.at_most_once or None}
     return (

@@ -2,8 +2,9 @@
 -- Store a request for those of these workers that take requests: [now, workers, request]. Only a stop follows a stop. Returns
 -- their ids.
 
-local request, asked = input[3], {}
-for _, worker in ipairs(input[2]) do
+local workers, request = input[2], input[3]
+local asked = {}
+for _, worker in ipairs(workers) do
   local able = call('HEXISTS', WORKERS, worker) == 1 and call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1
   if able and (request == 'stop' or call('HGET', WORKER_REQUESTS, worker) ~= 'stop') then
     call('HSET', WORKER_REQUESTS, worker, request)

@@ -1,5 +1,6 @@
 -- flags: none
 -- Expire a registered worker's lease: [now, worker].
 
-call('ZADD', LEASES, 'XX', 'LT', now, input[2])
+local worker = input[2]
+call('ZADD', LEASES, 'XX', 'LT', now, worker)
 return done(pack(nil))

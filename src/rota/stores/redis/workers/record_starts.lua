@@ -3,7 +3,8 @@
 -- `StartResult` for each.
 
 local worker, starts = input[2], input[3]
-local ids, results, gated = {}, {}, false
+local ids, results = {}, {}
+local any_at_most_once = false
 for number, start in ipairs(starts) do ids[number] = start[1] end
 fetch(ids)
 for number, start in ipairs(starts) do
@@ -16,9 +17,12 @@ for number, start in ipairs(starts) do
   else
     job[START_CLAIM], job[AT_MOST_ONCE] = claim, at_most_once or nil
     save(id, job)
-    if at_most_once then Dependencies.mark_gathers(id) end
-    results[number], gated = 'recorded', gated or at_most_once
+    if at_most_once then
+      Dependencies.mark_gathers(id)
+      any_at_most_once = true
+    end
+    results[number] = 'recorded'
   end
 end
-if gated then require_version(AT_MOST_ONCE_VERSION) end
+if any_at_most_once then require_version(AT_MOST_ONCE_VERSION) end
 return done(pack(results))

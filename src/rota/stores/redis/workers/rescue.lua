@@ -11,6 +11,7 @@ local WORKER_BATCH = 1000 -- expired workers examined per call
 -- An older process resets the attempts without the losses.
 local function counted_losses(job) return math.min(job[LOSSES] or 0, job[CLAIM] - job[EXCUSED] - 1) end
 
+-- Release, requeue or end one job of a lost worker. `alone` is whether it was the worker's only job.
 local function rescue(worker, name, records_starts, id, alone)
   local job = owned(worker, id)
   if not job then return end
@@ -24,6 +25,7 @@ local function rescue(worker, name, records_starts, id, alone)
   local who = name == '' and worker or name .. ' (' .. worker .. ')'
   local reason = 'worker lost: the lease of ' .. who .. ' ran out'
   local losses = counted_losses(job)
+  -- A suspect that was lost together with other jobs may not have caused the crash, so it keeps its attempt.
   local spared = losses >= SUSPECT_AFTER and losses + (job[SPARED] or 0) < SPARED_UNTIL
     and not (alone or job[AT_MOST_ONCE] or job[CANCELLING])
   local cause
@@ -42,9 +44,12 @@ local function rescue(worker, name, records_starts, id, alone)
   else
     if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
     if spared then
-      job[EXCUSED], job[SPARED] = job[EXCUSED] + 1, (job[SPARED] or 0) + 1
+      job[EXCUSED] = job[EXCUSED] + 1
+      job[SPARED] = (job[SPARED] or 0) + 1
+      job[LOSSES] = losses
+    else
+      job[LOSSES] = losses + 1
     end
-    job[LOSSES] = spared and losses or losses + 1
     requeue(id, job, reason)
   end
   lost[#lost + 1] = record(id, job[TASK], job[QUEUE], attempt, worker, job[STATE], name)

@@ -39,7 +39,7 @@ class RedisWorkers(RedisFeature):
             worker.supervisor,
         )
         added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
-        if not isinstance(added, bool):
+        if not isinstance(added, bool):  # the reply is the layout version that the store requires
             redis_migrate.check(added)
         if not added:
             raise StoreError(f"a worker with the id {worker.id!r} is already registered: each start of a worker needs a new id")
@@ -54,14 +54,16 @@ class RedisWorkers(RedisFeature):
         lost: frozenset[str] = frozenset()
         cancelled: frozenset[str] = frozenset()
         request = None
-        for batch in list(batched(running)) or [[]]:
+        batches = list(batched(running)) or [[]]  # a worker without jobs renews its lease too
+        for batch in batches:
             reports = [(records.compact_id(report.id), report.claim, report.progress) for report in batch]
             reply = self._ready().run("heartbeat", worker, reports, redis_migrate.VERSION, now=now)
-            alive, gone, asked, needs, request = records.heartbeat(reply)
+            alive, lost_in_batch, cancelled_in_batch, needs, request = records.heartbeat(reply)
             redis_migrate.check(needs)
             if not alive:
                 return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
-            lost, cancelled = lost | gone, cancelled | asked
+            lost |= lost_in_batch
+            cancelled |= cancelled_in_batch
         return HeartbeatResult(alive=True, lost=lost, cancelled=cancelled, request=request)
 
     def rest(self, worker: str, asleep: bool) -> None:

@@ -7,13 +7,24 @@ local rows = call('HGETALL', WORKERS)
 for at = 1, #rows, 2 do
   local worker = rows[at]
   local lease_until = tonumber(call('ZSCORE', LEASES, worker)) or 0
-  reply[#reply + 1] = array(13) .. pack(worker) .. rows[at + 1]
-    .. pack(lease_until, call('SISMEMBER', IDLE_WORKERS, worker) == 1)
-    .. (call('HGET', WORKER_LIMITS, worker) or pack(nil)) .. pack(call('HEXISTS', WORKER_STARTS, worker) == 1)
-    .. (call('HGET', WORKER_EXCLUSIONS, worker) or array(0)) .. (call('HGET', WORKER_TASK_VERSIONS, worker) or pack(nil))
-    .. (call('HGET', WORKER_FAULTS, worker) or pack(nil)) .. (call('HGET', WORKER_RETENTIONS, worker) or pack('{}'))
-    .. record(call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1, call('HGET', WORKER_REQUESTS, worker) or nil,
-      call('HEXISTS', QUIET_WORKERS, worker) == 1)
-    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or pack(nil)) .. (call('HGET', WORKER_SUPERVISORS, worker) or pack(nil))
+  -- The row and the values that are read with HGET, except the request, are stored packed.
+  reply[#reply + 1] = array(13)
+    .. pack(worker)
+    .. rows[at + 1]
+    .. pack(lease_until)
+    .. pack(call('SISMEMBER', IDLE_WORKERS, worker) == 1)
+    .. (call('HGET', WORKER_LIMITS, worker) or pack(nil))
+    .. pack(call('HEXISTS', WORKER_STARTS, worker) == 1)
+    .. (call('HGET', WORKER_EXCLUSIONS, worker) or array(0))
+    .. (call('HGET', WORKER_TASK_VERSIONS, worker) or pack(nil))
+    .. (call('HGET', WORKER_FAULTS, worker) or pack(nil))
+    .. (call('HGET', WORKER_RETENTIONS, worker) or pack('{}'))
+    .. record(
+      call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1,
+      call('HGET', WORKER_REQUESTS, worker) or nil,
+      call('HEXISTS', QUIET_WORKERS, worker) == 1
+    )
+    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or pack(nil))
+    .. (call('HGET', WORKER_SUPERVISORS, worker) or pack(nil))
 end
 return done(list(reply))

@@ -12,10 +12,14 @@ local function delete_history(key, first, last)
 end
 
 local function write_history(ranges, rows)
-  for _, range in ipairs(ranges) do delete_history(history_key(range[1]), range[2], range[3]) end
+  for _, range in ipairs(ranges) do
+    local series, first, last = unpack(range)
+    delete_history(history_key(series), first, last)
+  end
   for _, row in ipairs(rows) do
-    local key = history_key(row[1])
-    delete_history(key, row[2], row[2])
-    call('ZADD', key, row[2], row[2] .. ':' .. row[3])
+    local series, position, data = unpack(row)
+    local key = history_key(series)
+    delete_history(key, position, position)
+    call('ZADD', key, position, position .. ':' .. data)
   end
 end

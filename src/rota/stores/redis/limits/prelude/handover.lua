@@ -24,10 +24,15 @@ end
 -- was deleted.
 function Handover.first_waiting(freed, due, queues, limit)
   local ids = peek_waitlists('queued', queues, limit)
-  for _, partition in ipairs(due) do ids[#ids + 1] = peek_waitlists('held', (select(2, Handover.read(partition))), 1)[1] end
+  for _, partition in ipairs(due) do
+    local _, waitlist_names = Handover.read(partition)
+    local first_ids = peek_waitlists('held', waitlist_names, 1)
+    ids[#ids + 1] = first_ids[1]
+  end
   for _, status in pairs(freed) do
-    for _, id in ipairs(status.free > 0 and peek_waitlists('held', status.waitlists, math.min(status.free, limit)) or {}) do
-      ids[#ids + 1] = id
+    if status.free > 0 then
+      local held_ids = peek_waitlists('held', status.waitlists, math.min(status.free, limit))
+      for _, id in ipairs(held_ids) do ids[#ids + 1] = id end
     end
   end
   fetch(ids)
@@ -41,11 +46,16 @@ function Handover.first_waiting(freed, due, queues, limit)
   return waiting
 end
 
--- Take the partitions that hold jobs and are under these limits out of `to_recheck`, and return their state.
+-- Take the partitions that hold jobs and are under these limits out of `to_recheck`, and return their state. Also
+-- returns how many were taken out, including those that hold no jobs.
 function Handover.take_freed(limits)
   local candidates, freed, terms = {}, {}, {}
   for partition in pairs(to_recheck) do
-    if limits[Partitions.split(partition)] then candidates[#candidates + 1], to_recheck[partition] = partition, nil end
+    local name = Partitions.split(partition)
+    if limits[name] then
+      candidates[#candidates + 1] = partition
+      to_recheck[partition] = nil
+    end
   end
   flush()
   Partitions.flush()
@@ -54,12 +64,15 @@ function Handover.take_freed(limits)
     if fields.held then
       local name, key = Partitions.split(partition)
       if not terms[name] then
-        terms[name] = {size = tonumber(call('HGET', LIMITS, name)) or limits[name][1], tasks = {}}
-        for _, task in ipairs(limits[name][2]) do terms[name].tasks[task] = true end
+        local declared_size, tasks = unpack(limits[name], 1, 2)
+        terms[name] = {size = tonumber(call('HGET', LIMITS, name)) or declared_size, tasks = {}}
+        for _, task in ipairs(tasks) do terms[name].tasks[task] = true end
       end
       local size = tonumber(Partitions.key_size(name, key) or '') or terms[name].size
+      local in_cooldown = (fields.closed or 0) > now
       freed[partition] = {
-        free = size - (fields.running or 0), tasks = (fields.closed or 0) > now and {} or terms[name].tasks,
+        free = size - (fields.running or 0),
+        tasks = in_cooldown and {} or terms[name].tasks,
         waitlists = waitlist_names,
       }
     end
@@ -71,14 +84,18 @@ end
 -- the jobs' replies and their partitions. A partition that is left with capacity is marked for a recheck.
 function Handover.run(worker, queues, limit, terms)
   local claimed, permits, served, due = {}, {}, {}, {}
-  local freed, total = Handover.take_freed(terms[2])
+  local names, limits = terms[1], terms[2]
+  local freed, total = Handover.take_freed(limits)
   local blocked = not next(freed) or limit == 0 or call('HEXISTS', WORKERS, worker) == 0
-  for _, partition in ipairs(blocked and {} or Limits.due_partitions(terms[1], worker, total + MAX_DUE_PARTITIONS + 1)) do
-    if not freed[partition] then due[#due + 1] = partition end
+  if not blocked then
+    for _, partition in ipairs(Limits.due_partitions(names, worker, total + MAX_DUE_PARTITIONS + 1)) do
+      if not freed[partition] then due[#due + 1] = partition end
+    end
   end
   blocked = blocked or #due > MAX_DUE_PARTITIONS
   for _, queue in ipairs(queues) do served[queue] = true end
-  for _, each in ipairs(not blocked and Handover.first_waiting(freed, due, queues, limit) or {}) do
+  local waiting = not blocked and Handover.first_waiting(freed, due, queues, limit)
+  for _, each in ipairs(waiting or {}) do
     local id, job, permit = each.id, each.job, each.job[PARTITION]
     local partition = permit and Partitions.name(permit)
     local status = freed[partition]

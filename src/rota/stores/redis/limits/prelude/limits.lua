@@ -13,7 +13,7 @@ local RECHECK_INTERVAL = 60000000
 function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
 
 -- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs, has margin].
-local INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS, HAS_MARGIN = 2, 3, 4, 5, 6, 7
+local CONCURRENCY, INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS, HAS_MARGIN = 1, 2, 3, 4, 5, 6, 7
 
 local MARGIN_DIVISOR, MAX_MARGIN = 40, 250000 -- see rules/limits/sizes.py
 
@@ -25,8 +25,13 @@ function Limits.size_of(status, sizes)
   status.key_size = size and Partitions.key_size(status.name, status.key)
   if not status.key_size then return size end
   local starts, multiple, unit = status.key_size:match('^(%d+)/(%d*)(%a)$')
-  if size[1] then return starts and size or {tonumber(status.key_size)} end
-  if not starts then return size end
+  local key_has_rate = starts ~= nil
+  -- A key's size is ignored unless it is of the same kind as the limit's.
+  if size[CONCURRENCY] then
+    if key_has_rate then return size end
+    return {tonumber(status.key_size)}
+  end
+  if not key_has_rate then return size end
   local period = (tonumber(multiple) or 1) * UNIT_LENGTHS[unit]
   if size[HAS_MARGIN] then period = period + math.min(period / MARGIN_DIVISOR, MAX_MARGIN) end
   return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, size[BURST], size[HAS_COSTS]}
@@ -43,7 +48,9 @@ end
 
 -- Return the time in which this many units of a rate are replenished, up to a century.
 function Limits.span(size, units)
-  return units == 1 and size[INTERVAL] or math.min(math.ceil(units * size[PERIOD] / size[STARTS]), 3153600000000000)
+  if units == 1 then return size[INTERVAL] end
+  local century = 3153600000000000
+  return math.min(math.ceil(units * size[PERIOD] / size[STARTS]), century)
 end
 
 -- Return how many units of a rate are replenished in this time.
@@ -53,7 +60,10 @@ function Limits.burst(size) return size[BURST] end
 
 -- Return a rate's last start. One far in the future means that the clock was set back, and is ignored.
 function Limits.last_start(size, status, at)
-  return status.started and status.started - at <= math.max(size[INTERVAL], 60000000) and status.started
+  if not status.started then return nil end
+  local minute = 60000000
+  if status.started - at > math.max(size[INTERVAL], minute) then return nil end
+  return status.started
 end
 
 -- Return how many units of a rate have not been replenished at this time.
@@ -68,10 +78,12 @@ end
 function Limits.available_at(size, status, running, cost)
   if not size then return now end
   local available = math.max(now, status.closed or now)
-  if size[1] then return running < size[1] and available or nil end
+  if size[CONCURRENCY] then return running < size[CONCURRENCY] and available or nil end
   if not Limits.last_start(size, status, available) then return available end
-  local spare = size[BURST] - math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
-  return math.max(available, status.started + Limits.span(size, math.max(0, (status.used or 1) - spare)))
+  local needed = math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
+  local spare = size[BURST] - needed
+  local to_replenish = math.max(0, (status.used or 1) - spare)
+  return math.max(available, status.started + Limits.span(size, to_replenish))
 end
 
 -- Store a partition's next recheck time if it holds jobs, and the time at which it has capacity if that is in the future.
@@ -91,7 +103,8 @@ function Limits.changed_overrides(overrides)
   for _ in pairs(overrides) do total = total + 1 end
   local same = #present == 2 * total
   for at = 1, #present, 2 do same = same and overrides[present[at]] == present[at + 1] end
-  return not same and present or nil
+  if same then return nil end
+  return present
 end
 
 local WORKER_TASKS = 5
@@ -117,7 +130,7 @@ function Limits.due_partitions(names, worker, total)
     local due = call('ZRANGEBYSCORE', rechecks_key(name), '-inf', now, 'WITHSCORES', 'LIMIT', 0, capacity)
     for at = 1, #due, 2 do
       local partition = name .. '\0' .. due[at]
-      if not wanted or wanted(partition) then found[#found + 1] = {tonumber(due[at + 1]), partition} end
+      if not wanted or wanted(partition) then found[#found + 1] = {at = tonumber(due[at + 1]), partition = partition} end
     end
   end
   for _, name in ipairs(names) do
@@ -130,9 +143,12 @@ function Limits.due_partitions(names, worker, total)
       collect(name, MAX_UNKNOWN_PARTITIONS, function(partition) return Limits.holds_any(partition, tasks) end)
     end
   end
-  table.sort(found, function(one, other) return one[1] < other[1] or (one[1] == other[1] and one[2] < other[2]) end)
+  table.sort(found, function(one, other)
+    if one.at ~= other.at then return one.at < other.at end
+    return one.partition < other.partition
+  end)
   local partitions = {}
-  for at = 1, math.min(total, #found) do partitions[at] = found[at][2] end
+  for at = 1, math.min(total, #found) do partitions[at] = found[at].partition end
   return partitions
 end
 
@@ -141,7 +157,8 @@ function Limits.until_available(names)
   local first
   for _, name in ipairs(names) do
     local found = call('ZRANGEBYSCORE', available_key(name), string.format('(%.0f', now), '+inf', 'WITHSCORES', 'LIMIT', 0, 1)
-    if found[2] then first = math.min(first or tonumber(found[2]), tonumber(found[2])) end
+    local available = found[2] and tonumber(found[2])
+    if available then first = math.min(first or available, available) end
   end
   return first and first - now
 end
@@ -183,7 +200,9 @@ end
 function Limits.take_start(rates, start)
   for _, status in ipairs(rates) do
     status.used = Limits.units_in_use(status.size, status, start) + status.cost
-    status.started, status.wanted, status.taken = start, nil, true
+    status.started = start
+    status.wanted = nil
+    status.taken = true
   end
 end
 

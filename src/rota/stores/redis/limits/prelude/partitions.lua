@@ -66,20 +66,21 @@ end
 -- Write the buffered counts. A partition that begins to hold jobs is scheduled for a recheck.
 function Partitions.flush()
   for partition, fields in pairs(partition_deltas) do
-    local key, fewer = partition_key(partition), false
+    local key = partition_key(partition)
+    local lost_field = false
     for field, by in pairs(fields) do
       local total = by ~= 0 and call('HINCRBY', key, field, by)
       if total and total <= 0 then
         call('HDEL', key, field)
         if total < 0 then mark_damaged() end
         if field == 'held' then Partitions.stop_rechecks(partition) end
-        fewer = true
-      elseif total == by then
+        lost_field = true
+      elseif total == by then -- the field is new
         call('ZADD', PARTITIONS, 0, partition)
         if field == 'held' then Partitions.start_rechecks(partition) end
       end
     end
-    if fewer and call('EXISTS', key) == 0 then Partitions.delete(partition) end
+    if lost_field and call('EXISTS', key) == 0 then Partitions.delete(partition) end
   end
   for partition in pairs(to_recheck) do
     local name, key = Partitions.split(partition)
@@ -97,12 +98,13 @@ function Partitions.recheck_limit(name)
   end
 end
 
--- Do that for every limit: a worker that joins or leaves may be the only one that declares a different size.
+-- Have claims recheck the partitions of every limit: a worker that joins or leaves may be the only one that declares a
+-- different size.
 function Partitions.recheck_all()
   for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do Partitions.recheck_limit(name) end
 end
 
--- Do that if the pause with this name, which has changed, is a task's: the free permits then belong to other jobs.
+-- Recheck all partitions if the changed pause with this name is a task's: the free permits then belong to other jobs.
 function Partitions.recheck_after_pause(name)
   if name:find('^\31task ') then Partitions.recheck_all() end
 end
@@ -127,7 +129,9 @@ local has_key_sizes
 function Partitions.key_size(name, key)
   if key == '' then return nil end
   if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
-  for _, each in ipairs(has_key_sizes and {key, key:match('^"(.*)"$')} or {}) do
+  if not has_key_sizes then return nil end
+  local unquoted = key:match('^"(.*)"$')
+  for _, each in ipairs({key, unquoted}) do
     local prefix = name .. '\0' .. each
     local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
     if found then return found:sub(#prefix + 2) end
@@ -138,10 +142,11 @@ end
 function Partitions.read(partition)
   local name, key = Partitions.split(partition)
   local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted')
-  local held = tonumber(found[2]) or 0
+  local running, held, started, closed, used, wanted = unpack(found, 1, 6)
+  held = tonumber(held) or 0
   return {
-    name = name, key = key, running = tonumber(found[1]) or 0, held = held, started = tonumber(found[3]),
-    closed = tonumber(found[4]), used = tonumber(found[5]), wanted = tonumber(found[6]),
+    name = name, key = key, running = tonumber(running) or 0, held = held, started = tonumber(started),
+    closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted),
     recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
   }
 end

@@ -4,14 +4,18 @@ local MAX_PASSED_TURNS = 1000
 
 -- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `filter` skips tasks.
 local function band_in_turn(band, oldest, filter, jobs)
-  local key, wanted, chosen, taken = Turns.key(band), #oldest, {}, {}
+  local key = Turns.key(band)
+  local wanted = #oldest
+  local chosen, taken = {}, {} -- the same ids, as a list and as a set
   local budget = MAX_PASSED_TURNS + wanted -- how many stale entries may be removed
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
     if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
   end
-  if #keyless == 0 and Turns.first(band, '-'):sub(1, -52) == call('ZRANGE', key, -1, -1)[1]:sub(1, -52) then
-    return oldest -- one key has every turn
+  if #keyless == 0 then
+    local first_key = Turns.fair_of(Turns.first(band, '-'))
+    local last_key = Turns.fair_of(call('ZRANGE', key, -1, -1)[1])
+    if first_key == last_key then return oldest end -- one key has every turn
   end
   Skipping.forget_old(key, filter)
   -- Return the first member in this range whose job is not skipped. If it steps over any, the result may be beyond the range.
@@ -29,35 +33,47 @@ local function band_in_turn(band, oldest, filter, jobs)
         id = keyless[keyless_at]
       else
         local member = lane.head or first_member(lane.from, '(' .. lane.fair .. '\1')
-        if not member or member:sub(1, -52) ~= lane.fair then return false end
-        lane.head, lane.from, id = nil, '(' .. member, member:sub(-32)
+        if not member or Turns.fair_of(member) ~= lane.fair then return false end
+        lane.head = nil
+        lane.from = '(' .. member
+        id = Turns.id_of(member)
         local job = jobs[id] or load(id)
         jobs[id] = job
         local waits = job and (job[STATE] == 'queued' or job[STATE] == 'held') and Turns.band(job) == band
-        if not (waits and Turns.member(job[FAIR], job[DUE], id) == member) then
+        if not (waits and Turns.member(job[FAIR], job[DUE], id) == member) then -- the entry is stale
           call('ZREM', key, member)
-          left_bands[band], id = true, nil
+          left_bands[band] = true
+          id = nil
         end
       end
       if id and not taken[id] then
-        chosen[#chosen + 1], taken[id] = id, true
+        chosen[#chosen + 1] = id
+        taken[id] = true
         return true
       end
       if not id then budget = budget - 1 end
     end
   end
+  -- The first round visits the keys in order. It begins after the key that had the last turn, or else at the oldest job's key.
+  -- After the last key it wraps around to the jobs without a key.
   local lanes, seen = {}, {}
-  local last = call('GET', last_turn_key(band))
-  local first = not last and jobs[oldest[1]][FAIR]
-  local bound = last and '[' .. last .. '\1' or first and '[' .. first .. '\0'
+  local last_turn = call('GET', last_turn_key(band))
+  local bound
+  if last_turn then
+    bound = '[' .. last_turn .. '\1'
+  elseif jobs[oldest[1]][FAIR] then
+    bound = '[' .. jobs[oldest[1]][FAIR] .. '\0'
+  end
   while #chosen < wanted and budget > 0 do
     local head = bound and first_member(bound, '+')
-    local fair = head and head:sub(1, -52) or ''
+    local fair = head and Turns.fair_of(head) or ''
     if seen[fair] then break end
     local lane = {fair = fair, head = head, from = '[\0'}
-    seen[fair], bound = true, '[' .. fair .. '\1'
+    seen[fair] = true
+    bound = '[' .. fair .. '\1'
     if take(lane) then lanes[#lanes + 1] = lane end
   end
+  -- Further rounds visit the keys that still have jobs.
   while #lanes > 0 and #chosen < wanted do
     local rest = {}
     for _, lane in ipairs(lanes) do
@@ -65,6 +81,7 @@ local function band_in_turn(band, oldest, filter, jobs)
     end
     lanes = rest
   end
+  -- If the turns gave too few jobs, the oldest make up the number.
   for _, id in ipairs(oldest) do
     if #chosen < wanted and not taken[id] then chosen[#chosen + 1] = id end
   end
@@ -75,17 +92,25 @@ end
 -- tasks to leave out by queue. Also returns the jobs that it has loaded, by id. The order is wrong if `Skipping.unfinished`.
 local function in_turn(ids, skip)
   fetch(ids)
-  local bands, oldest, chosen, taken, ordered, jobs = {}, {}, {}, {}, {}, {}
+  local bands, oldest, jobs = {}, {}, {} -- the band at each position, the ids by band, and the jobs by id
   for number, id in ipairs(ids) do
     local job = load(id)
     if not job or (job[STATE] ~= 'queued' and job[STATE] ~= 'held') then return nil end
-    bands[number], jobs[id] = Turns.band(job), job
+    bands[number] = Turns.band(job)
+    jobs[id] = job
     table.insert(members_of(oldest, bands[number]), id)
   end
+  local chosen = {}
   for band, own in pairs(oldest) do
-    local filter = Skipping.filter(skip and skip[jobs[own[1]][QUEUE]] or {})
-    chosen[band] = call('EXISTS', Turns.key(band)) == 1 and band_in_turn(band, own, filter, jobs) or own
+    local queue = jobs[own[1]][QUEUE]
+    local filter = Skipping.filter(skip and skip[queue] or {})
+    if call('EXISTS', Turns.key(band)) == 1 then
+      chosen[band] = band_in_turn(band, own, filter, jobs)
+    else
+      chosen[band] = own
+    end
   end
+  local ordered, taken = {}, {}
   for number, band in ipairs(bands) do
     taken[band] = (taken[band] or 0) + 1
     ordered[number] = chosen[band][taken[band]]

@@ -1,4 +1,4 @@
--- Invariants that hold unless keys were deleted or evicted. Repair is frozen: see `repair.py`.
+-- Invariants that hold unless keys were deleted or evicted. Repair is frozen: see `repair/__init__.py`.
 
 -- Return the key of the state index that should contain a job.
 local function state_index(job)
@@ -18,8 +18,8 @@ end
 -- Return whether a job is in its state index.
 local function is_indexed(id, job)
   local key = state_index(job)
-  return job[STATE] == 'running' and call('HEXISTS', key, id) == 1
-    or job[STATE] ~= 'running' and call('ZSCORE', key, id) ~= false
+  if job[STATE] == 'running' then return call('HEXISTS', key, id) == 1 end
+  return call('ZSCORE', key, id) ~= false
 end
 
 -- Return whether a job's unique key, if it has one, is indexed and held.
@@ -38,9 +38,13 @@ local function waiting_version_group(job) return is_waiting(job) and (job[TASK_V
 local function is_in_waiting_indexes(id, job)
   if not is_waiting(job) then return true end
   local group = waiting_version_group(job)
-  return (not group or call('ZSCORE', version_group_key(group), id) and call('SISMEMBER', VERSION_GROUPS, group) == 1)
-    and (not job[EXPIRES] or call('ZSCORE', EXPIRING, id))
-    and (not job[BATCH] or call('ZSCORE', items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id))
+  if group then
+    if not call('ZSCORE', version_group_key(group), id) then return false end
+    if call('SISMEMBER', VERSION_GROUPS, group) ~= 1 then return false end
+  end
+  if job[EXPIRES] and not call('ZSCORE', EXPIRING, id) then return false end
+  if job[BATCH] and not call('ZSCORE', items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) then return false end
+  return true
 end
 
 -- Return the number of jobs in the waitlists of one name, over all priorities.
@@ -70,8 +74,10 @@ local function permits_in_use()
   local taken = {}
   for _, worker in ipairs(running_workers()) do
     for _, packed in ipairs(call('HVALS', running_key(worker))) do
-      local plain, mark, zero = plain_header(packed), packed:byte(-9, -8)
-      if not plain or (mark == 0xd3 and zero == 0) then -- the start of PERMITS_MARK
+      -- A plain job has permits only if its last nine bytes begin like PERMITS_MARK. The other plain jobs need no decoding.
+      local plain = plain_header(packed)
+      local mark, zero = packed:byte(-9, -8)
+      if not plain or (mark == 0xd3 and zero == 0) then
         local job, _, _, _, _, _, _, permits = cmsgpack.unpack(packed)
         for _, permit in ipairs(permits or job[PERMITS] or {}) do
           local partition = Partitions.name(permit)

@@ -32,7 +32,8 @@ local REVISION_LENGTH = 16
 -- Whether a stored schedule has this revision, or with nil does not exist.
 local function has_revision(field, revision)
   local found = call('HGET', STORED, field)
-  return (found and found:sub(1, REVISION_LENGTH) or nil) == revision
+  if not found then return revision == nil end
+  return found:sub(1, REVISION_LENGTH) == revision
 end
 
 -- Write a stored schedule, or delete it if `text` is nil.

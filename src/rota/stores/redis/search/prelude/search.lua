@@ -7,7 +7,9 @@ local function exclusive_bound(timestamp) return string.format('(%.0f', timestam
 local function is_attempted(id, job)
   if job[CLAIM] > job[EXCUSED] then return true end
   local last = job[REASON] and call('LRANGE', attempts_key(id), -1, -1)[1]
-  return last and cmsgpack.unpack(last)[5] == 'snoozed'
+  if not last then return false end
+  local _, _, _, _, outcome = unpack(cmsgpack.unpack(last), 1, 5)
+  return outcome == 'snoozed'
 end
 
 -- Return a function that maps a fetched id to the job and its packed form if it matches the filter: [states, queue, task, key,
@@ -25,23 +27,27 @@ local function matching(filter)
       if not packed:find(needle, 1, true) then return nil end
     end
     local job = load(id)
-    if (not states or allowed[job[STATE]]) and (not task or job[TASK] == task) and (not queue or job[QUEUE] == queue)
-      and (not key or given_key(job) == key) and (not worker or job[WORKER] == worker)
-      and (not attempted or FINAL[job[STATE]] or is_attempted(id, job)) then
-      return job, packed
-    end
+    if states and not allowed[job[STATE]] then return nil end
+    if task and job[TASK] ~= task then return nil end
+    if queue and job[QUEUE] ~= queue then return nil end
+    if key and given_key(job) ~= key then return nil end
+    if worker and job[WORKER] ~= worker then return nil end
+    if attempted and not (FINAL[job[STATE]] or is_attempted(id, job)) then return nil end
+    return job, packed
   end
 end
 
 -- Return the task and queue of a packed job, which identify its counter.
 local function group_of(packed)
-  local _, task, queue = cmsgpack.unpack_limit(packed, 2, packed:byte() < 0xa0 and 1 or 3)
+  local header_length = packed:byte() < 0xa0 and 1 or 3 -- an array of 16 or more values has the longer header
+  local _, task, queue = cmsgpack.unpack_limit(packed, 2, header_length)
   return task, queue
 end
 
 -- Whether a fetched job exists, and has one of these tasks and this queue, unless they are nil.
 local function is_selected(id, tasks, queue)
-  if not (job_cache[id] and tasks) then return job_cache[id] end
+  if not job_cache[id] then return false end
+  if not tasks then return true end
   local own_task, own_queue = group_of(job_cache[id])
   return tasks[own_task] and (not queue or own_queue == queue)
 end
@@ -62,7 +68,9 @@ end
 -- Return the exception type of a job's last recorded attempt; empty if it has none.
 local function last_error_type(id)
   local attempt = call('LRANGE', attempts_key(id), -1, -1)[1]
-  return attempt and cmsgpack.unpack(attempt)[7] or ''
+  if not attempt then return '' end
+  local _, _, _, _, _, _, error_type = unpack(cmsgpack.unpack(attempt), 1, 7)
+  return error_type or ''
 end
 
 -- Return the first `length` bytes of a job's reason, up to the end of a UTF-8 character.
@@ -70,6 +78,7 @@ local function short_reason(id, job, length)
   local reason = job[REASON]
   if reason == true then reason = call('HGET', texts_key(id), REASON) end
   reason = reason or ''
+  -- The bytes from 0x80 to 0xbf continue a character.
   while length < #reason and reason:byte(length + 1) >= 0x80 and reason:byte(length + 1) < 0xc0 do length = length + 1 end
   return reason:sub(1, length)
 end
@@ -79,6 +88,8 @@ local function fetch_intact(ids)
   fetch(ids)
   for _, id in ipairs(ids) do
     local head = job_cache[id] and job_cache[id]:byte() or 0
-    if head ~= 0xdc and (head < 0x90 + DUE or head > 0x9f) then job_cache[id] = false end
+    local is_short_array = head >= 0x90 + DUE and head <= 0x9f -- with at least the fields up to DUE
+    local is_long_array = head == 0xdc
+    if not (is_short_array or is_long_array) then job_cache[id] = false end
   end
 end
