@@ -91,7 +91,7 @@ def round_trip_calls(
     calls = rows.locked_completion_calls(worker, completions, now)
     if request is not None and request.handover is not None:
         calls = [("worker_exists", {"worker": worker}), *calls, *handover_calls(completions, request, request.handover, now)]
-        request = None
+        request = None  # the handover takes the place of the claim
     elif releases := rows.release_permits_calls(completions, now):
         calls += releases
         if request is not None:
@@ -106,6 +106,7 @@ def round_trip_calls(
         if (terms := request.plain_only) is not None:
             query = PLAIN + query
             params = {**params, "names": list(terms.names), "limited": list(terms.tasks), "by_key": terms.by_key}
+        # Where a write locks out other processes, an idle worker first reads whether the claim could find anything.
         if (
             not checks_first
             or database.read(*rows.has_queued_call(request))
@@ -122,7 +123,7 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
     counted: list[str] = []
     claimed: list[Claimed] = []
     permits: dict[str, Permits] = {}
-    plain: list[Row] = []
+    plain: list[Row] = []  # the rows of `_PLAIN_CLAIMS`
     promote = False
     for (query, _), result in zip(calls, results, strict=True):
         if query in _CLAIMS:
@@ -130,8 +131,9 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
         elif query in _PLAIN_CLAIMS:
             plain += result
         elif query == "hand_over":
+            # A row has the fields of `Claimed`, and then the limit and the key of the job's permit.
             claimed = rows.claimed(row[:-2] for row in result)
-            permits = {row[0]: ((row[-2], row[-1]),) for row in result}
+            permits = {id: ((limit, key),) for id, *_, limit, key in result}
         elif query in rows.COMPLETION_QUERIES:
             counted += [row[0] for row in result]
         elif query == "links_pending":

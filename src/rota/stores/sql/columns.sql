@@ -29,6 +29,7 @@ case when state = 'held' then held_limit end
 claim, attempt, worker, ended_at, outcome, took, error_type, error_message, error_trace, cause
 
 -- fragment: rescue_columns
+-- The fields of `transitions._Claim`.
 id, task, queue, claim - excused, worker, max_attempts, cancelling, started = claim, at_most_once, losses,
 coalesce(spared, 0)
 
@@ -39,6 +40,7 @@ coalesce({new.run_at}, :now + {new.delay})
 case when coalesce({new.run_at} - :now, {new.delay}) > 0 then 'scheduled' else 'queued' end
 
 -- fragment: insert_jobs
+-- Inserts the new jobs. A debounced job, which has `replace`, also gets a count of replacements and a `debounce_key`.
 insert into rota_jobs ({given_columns}, due, state, created_at, expires_at, replaced, max_due, debounce_key)
 select {new.given_columns}, {new_due}, {new_state}, :now, coalesce({new.expires_at}, {new.expires} + {new_due}),
        case when {new.replace} then 0 end, :now + {new.max_delay}, case when {new.replace} then {new.key} end
@@ -57,6 +59,7 @@ where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing
 
 -- fragment: set_claimed
+-- The assignments that claim a job. A unique key that holds only while the job waits is released.
 worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 
 -- fragment: insert_finished

@@ -23,5 +23,6 @@ def shut_out_steps(gate: Gate, alive_at: Micros | None = None) -> Steps[None]:
     Those whose leases expired before `alive_at`, by default now, are left to the next rescue.
     """
     # Renaming waits for claims in progress, so only a second statement sees which workers have jobs.
-    if (yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE, "now": alive_at}):
+    suspended = yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE, "now": alive_at}
+    if suspended:
         yield "expire_outdated", {}

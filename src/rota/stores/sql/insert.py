@@ -81,7 +81,10 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
     second = next(chunks, None)
     if any(job.request for job in first):
         raise NotSupported("a request with an Idempotency-Key cannot join your transaction: serve the API outside of it")
-    if second is None and len(first) == 1 and (call := insert_one_call(first[0], now, callers=True)):
+    # A single job, or one chunk without links, is all or nothing by itself. Anything else needs a savepoint.
+    is_one_job = second is None and len(first) == 1
+    call = insert_one_call(first[0], now, callers=True) if is_one_job else None
+    if call:
         added = yield call
         if added:
             return all_inserted(first)
@@ -126,10 +129,11 @@ def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool)
 
 
 def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> Steps[list[Inserted]]:
+    """Insert runs of ordinary jobs in one statement each, and merge consecutive debounced calls with the same key."""
     results: list[Inserted] = []
-    for debounced, group in groupby(jobs, lambda job: job.replace and (job.task, job.key)):
+    for debounce_key, group in groupby(jobs, _debounce_key):
         first, *rest = group
-        if not debounced:
+        if debounce_key is None:
             results += yield from add_steps([first, *rest], now, lock=lock)
             continue
         results.append((yield from _debounce(first, 1, now, lock)))
@@ -139,13 +143,20 @@ def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> St
     return results
 
 
+def _debounce_key(job: NewJob) -> tuple[str, str | None] | None:
+    return (job.task, job.key) if job.replace else None
+
+
 def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[Inserted]:
-    while (holder := (yield from replace_steps(job, calls, now, callers=lock))) is None:
+    """Overwrite the waiting job that has this job's key, or else insert the job. It is the last of `calls` calls."""
+    while True:
+        holder = yield from replace_steps(job, calls, now, callers=lock)
+        if holder is not None:
+            return Inserted(holder, existed=True)
         [inserted] = yield from add_steps([job], now)
         if not inserted.existed:  # otherwise a concurrent call took the key first
             yield from follow_predecessor_steps(job, now, callers=lock)
             return inserted
-    return Inserted(holder, existed=True)
 
 
 def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
@@ -179,13 +190,17 @@ def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: b
     for job in jobs:
         if job.id in results:
             continue
-        query = "lock_holder" if lock and job.key_waiting else "holder"
-        if job.key is not None and (found := (yield query, {"task": job.task, "key": job.key})):
-            results[job.id] = Inserted(found[0][0], existed=True)
+        holders = []
+        if job.key is not None:
+            query = "lock_holder" if lock and job.key_waiting else "holder"
+            holders = yield query, {"task": job.task, "key": job.key}
+        if holders:
+            results[job.id] = Inserted(holders[0][0], existed=True)
         else:
             missing.append(job)
     if missing:
-        results.update(zip((job.id for job in missing), (yield from add_steps(missing, now, lock=lock)), strict=True))
+        inserted = yield from add_steps(missing, now, lock=lock)
+        results.update(zip((job.id for job in missing), inserted, strict=True))
     return [results[job.id] for job in jobs]
 
 

@@ -28,7 +28,8 @@ class SqlKeyValues:
         found: dict[str, bytes] = {}
         for start in range(0, len(keys), _PAGE):
             chunk = keys[start : start + _PAGE]
-            query = f"select key, value from rota_celery where key in ({','.join('?' * len(chunk))}) and expires > ?"  # noqa: S608
+            placeholders = ",".join("?" * len(chunk))
+            query = f"select key, value from rota_celery where key in ({placeholders}) and expires > ?"  # noqa: S608
             found.update(self._run(query, *chunk, time.time()))
         return [found.get(key) for key in keys]
 
@@ -45,7 +46,8 @@ class SqlKeyValues:
         [(count,)] = self._run(
             "insert into rota_celery as old (key, count, expires) values (?, 1, ?) "
             "on conflict (key) do update set count = old.count + 1 returning count",
-            *(key, math.inf),
+            key,
+            math.inf,
         )
         return int(count)
 
@@ -55,18 +57,26 @@ class SqlKeyValues:
     def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
         last = ""
         query = "select key, value, count, expires from rota_celery where key > ? and expires > ? order by key limit ?"
-        while rows := self._run(query, last, now := time.time(), _PAGE):
-            last = rows[-1][0]
+        while True:
+            now = time.time()
+            rows = self._run(query, last, now, _PAGE)
+            if not rows:
+                return
             for key, value, count, expires in rows:
-                yield key, value if count is None else b"%d" % count, None if math.isinf(expires) else expires - now
+                current = value if count is None else b"%d" % count  # `increment` changes only the count
+                keep = None if math.isinf(expires) else expires - now
+                yield key, current, keep
+                last = key
 
     def _write(self, key: str, value: bytes, keep: float | None, clauses: str = "", *params: object) -> list[Any]:
+        """Store a value. `clauses` are appended to the upsert, and `params` are their parameters."""
         now = time.time()
         if now - self._swept_at > _SWEEP_INTERVAL:
             self._swept_at = now
             self._run("delete from rota_celery where expires <= ?", now)
         count = int(value) if len(value) < 19 and value.isdigit() else None  # as on Redis, a number can be incremented
-        return self._run(_UPSERT + clauses, key, value, count, math.inf if keep is None else now + keep, *params)
+        expires = math.inf if keep is None else now + keep
+        return self._run(_UPSERT + clauses, key, value, count, expires, *params)
 
 
 def schema(binary: str) -> list[str]:

@@ -106,8 +106,11 @@ def functions(dialect: str) -> list[str]:
 
 def dropped_tables(run: Run, dialect: str) -> list[str]:
     """Return the tables that are missing although their migration has run. A newer Rota may have dropped one on purpose."""
-    found, existing = run("version", {})[0][0] or 0, _existing_tables(run)
-    return [name for name in tables(dialect, found) if name not in existing] if found <= newest(dialect) else []
+    version = _stored_version(run)
+    existing = _existing_tables(run)
+    if version > newest(dialect):
+        return []
+    return [name for name in tables(dialect, version) if name not in existing]
 
 
 def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
@@ -116,7 +119,7 @@ def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> lis
     if not dropped:
         return []
     statements: list[str] = []
-    for statement in _statements(dialect, run("version", {})[0][0]):
+    for statement in _statements(dialect, _stored_version(run)):
         if replaced := _DROP_TRIGGER.match(statement):
             statements = [each for each in statements if not each.startswith(f"create trigger {replaced[1]} ")]
         statements.append(statement)
@@ -128,6 +131,11 @@ def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> lis
                 script(f"{statement};")
     log.warning("these tables had been dropped and are created again, empty: %s", ", ".join(dropped))
     return [f"restore_{name}" for name in dropped]
+
+
+def _stored_version(run: Run) -> int:
+    """Return the number of the latest migration that has run, or 0."""
+    return run("version", {})[0][0] or 0
 
 
 def _existing_tables(run: Run) -> set[str]:
@@ -155,10 +163,10 @@ def required_version(dialect: str) -> int:
 
 def is_compatible(run: Run, dialect: str) -> bool:
     """Return whether the tables can be used without migrating. Raises `SchemaMismatch` if they are too new."""
-    found = run("version", {})[0][0] or 0
+    found = _stored_version(run)
     if found > newest(dialect):
         check(run("needs", {})[0][0], dialect)
-    return bool(found >= newest(dialect))
+    return found >= newest(dialect)
 
 
 def check(needed: int, dialect: str) -> None:
@@ -173,7 +181,7 @@ def check(needed: int, dialect: str) -> None:
 
 def mismatch_error(run: Run | None, dialect: str, where: str) -> SchemaMismatch:
     """Return the error for outdated or missing tables (`run` is `None`) that this process may not migrate."""
-    found = 0 if run is None else run("version", {})[0][0] or 0
+    found = 0 if run is None else _stored_version(run)
     problem = f"have version {found}, and this Rota uses {newest(dialect)}" if found else "do not exist"
     return SchemaMismatch(f"in {where} the store's tables {problem}: run `rota migrate` as a user who may change them")
 
@@ -186,35 +194,37 @@ def script(dialect: str) -> list[tuple[str, str]]:
         steps.append((name, f"{_transactional(text).strip()}\n\n{record}"))
     last, text = steps.pop()
     record = queries.load(dialect)["record_needs"].replace(":needs", str(required_version(dialect)))
-    return [*steps, (last, f"{text}\n\n{record};"), *((index.step, index.blocking) for index in concurrent_indexes(dialect))]
+    steps.append((last, f"{text}\n\n{record};"))
+    steps += [(index.step, index.blocking) for index in concurrent_indexes(dialect)]
+    return steps
 
 
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
     """Return the migrations that `migrate` would run. `sizes` has row counts by table; `run` is `None` without tables."""
-    found, dropped = 0, []
+    found = 0
+    dropped = []
     describe: Callable[[str], list[str]] = partial(locks, sizes=sizes)
     if run is not None:
-        is_compatible(run, dialect)
-        found, dropped = run("version", {})[0][0] or 0, dropped_tables(run, dialect)
+        is_compatible(run, dialect)  # raises if the tables are too new
+        found = _stored_version(run)
+        dropped = dropped_tables(run, dialect)
         if dialect == "sqlite":
             describe = partial(_sqlite_locks, existing=_existing_tables(run))
-    return [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped] + [
-        Migration(name, *compatibility(name, text), describe(_transactional(text)))
-        for version, name, text in queries.migrations(dialect)
-        if version > found
-    ]
+    steps = [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped]
+    for version, name, text in queries.migrations(dialect):
+        if version > found:
+            compatible, remark = compatibility(name, text)
+            steps.append(Migration(name, compatible, remark, describe(_transactional(text))))
+    return steps
 
 
 def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     """Run the pending scripts and return their names. The caller's transaction must hold the migration lock."""
     if is_compatible(run, dialect):
         return []
-    found = run("version", {})[0][0] or 0
-    if not found and (left := sorted(_existing_tables(run).intersection(tables(dialect, newest(dialect))))):
-        raise SchemaMismatch(
-            f"the table rota_migrations is missing or empty, but these tables exist: {', '.join(left)}. Restore it from a "
-            "backup, or drop them, with the jobs in them, and run `rota migrate`"
-        )
+    found = _stored_version(run)
+    if not found:
+        _refuse_unrecorded_tables(run, dialect)
     ran = []
     for version, name, text in queries.migrations(dialect):
         if version <= found:
@@ -230,12 +240,23 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     return ran
 
 
+def _refuse_unrecorded_tables(run: Run, dialect: str) -> None:
+    """Raise `SchemaMismatch` if some of Rota's tables exist, although no migration is recorded."""
+    left = sorted(_existing_tables(run).intersection(tables(dialect, newest(dialect))))
+    if left:
+        raise SchemaMismatch(
+            f"the table rota_migrations is missing or empty, but these tables exist: {', '.join(left)}. Restore it from a "
+            "backup, or drop them, with the jobs in them, and run `rota migrate`"
+        )
+
+
 def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
     """Describe what a script blocks and reads on Postgres, in one line for each affected table in `sizes`."""
     statements = queries.statements(text)
     scanned = _scanned_tables(statements)
     lines = []
-    for table in dict.fromkeys([*filter(None, map(table_of, statements)), *scanned]):
+    locked = [table for table in map(table_of, statements) if table]
+    for table in dict.fromkeys([*locked, *scanned]):
         if table not in sizes:
             continue
         blocking = [each for each in statements if table_of(each) == table and not _SET_OPTIONS.match(each)]
@@ -292,5 +313,7 @@ def locked_tables(dialect: str, after: int) -> dict[str, bool]:
 
 def table_of(statement: str) -> str | None:
     """Return the table that a statement locks, or `None` if it is not known."""
-    found = [match for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE) if (match := pattern.match(statement))]
-    return found[0][1] if found else None
+    for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE):
+        if found := pattern.match(statement):
+            return found[1]
+    return None

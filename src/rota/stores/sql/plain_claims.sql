@@ -16,6 +16,7 @@ or exists (
     select 1
     from ({first_jobs}) as j
     group by queue, priority
+    -- Some job has limits, was released by a partition, or has a fairness key.
     having max(case when task in :limited or held_limit is not null or (:by_key and fair is not null) then 1 else 0 end) = 1
         or (:by_key and {fills_claim} and exists (
             select 1

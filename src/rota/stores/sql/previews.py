@@ -31,16 +31,16 @@ class SqlReader:
         return [rows.listed_job(row) for row in found]
 
     def latest(self, state: State, limit: int) -> list[JobRow]:
-        return [
-            rows.listed_job(row) for row in self._database.read("latest" + self._suffix, {"state": state.value, "limit": limit})
-        ]
+        found = self._database.read("latest" + self._suffix, {"state": state.value, "limit": limit})
+        return [rows.listed_job(row) for row in found]
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
-        start = max(after or ("", -1), (name or "", -1))
-        if name is not None and start[0] != name:
+        before_first = (name or "", -1)
+        start_name, start_number = max(after, before_first) if after else before_first
+        if name is not None and start_name != name:  # `after` is past the links with this name
             return []
         query = "links" if name is None else "named_links"
-        params = {"job_id": job, "name": start[0], "number": start[1], "limit": limit}
+        params = {"job_id": job, "name": start_name, "number": start_number, "limit": limit}
         return [save.link(row) for row in self._database.read(query + self._suffix, params)]
 
     def steps(self, job: str) -> list[Link]:

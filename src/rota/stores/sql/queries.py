@@ -53,23 +53,29 @@ def load(dialect: str) -> Mapping[str, str]:
     fragments |= _lists(fragments)
 
     def expand(text: str, suffix: str) -> str:
-        return _INCLUDE.sub(lambda found: expand(fragments.get(found[1] + suffix) or fragments[found[1]], suffix), text)
+        """Replace each `{NAME}` by its fragment, preferring the one whose name ends in `suffix`."""
+
+        def include(found: re.Match[str]) -> str:
+            name = found[1]
+            return expand(fragments.get(name + suffix) or fragments[name], suffix)
+
+        return _INCLUDE.sub(include, text)
 
     written = {name: text for kind, name, text in sections if kind == "name"}
-    written |= {
-        PLAIN + name: text.replace("{ids_within_max_bytes}", "{ids_if_plain}")
-        for name, text in written.items()
-        if "{ids_within_max_bytes}" in text and name not in ("claim_skipping", "claim_items")
-    }
-    texts = {name: expand(text, next(filter(name.endswith, (IN_RANGES, AMONG_HELD)), "")) for name, text in written.items()}
-    texts |= {
-        name + PREVIEW: expand(written[name], PREVIEW).replace(":preview", str(PREVIEW_LENGTH + 1)) for name in _PREVIEWED
-    }
+    written |= _plain_claims(written)
+    texts = {name: expand(text, _fragment_suffix(name)) for name, text in written.items()}
+    for name in _PREVIEWED:
+        texts[name + PREVIEW] = expand(written[name], PREVIEW).replace(":preview", str(PREVIEW_LENGTH + 1))
     texts["get" + DETAIL] = expand(written["get"], PREVIEW).replace(":preview", str(DETAIL_LENGTH + 1))
     if dialect == "postgres":
-        plain = {name: text for name, text in written.items() if not name.endswith(AMONG_HELD)}
-        forms = {name + IN_RANGES: form for name, text in plain.items() if (form := expand(text, IN_RANGES)) != texts[name]}
-        texts = forms | texts
+        in_ranges = {}
+        for name, text in written.items():
+            if name.endswith(AMONG_HELD):
+                continue
+            form = expand(text, IN_RANGES)
+            if form != texts[name]:
+                in_ranges[name + IN_RANGES] = form
+        texts = in_ranges | texts  # a form that is written out wins
     # On a caller's connection, Postgres plans a query with an array anew each time, which costs as much as running it.
     texts["succeed_one"] = texts["succeed"].replace("id in :ids", "id = :job_id")
     return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
@@ -90,16 +96,34 @@ def statements(text: str) -> list[str]:
     return [part for piece in _STATEMENT_END.split(_without_comments(text)) if (part := piece.strip())]
 
 
+def _plain_claims(written: Mapping[str, str]) -> dict[str, str]:
+    """Return the `PLAIN` form of each claim query that has one."""
+    return {
+        PLAIN + name: text.replace("{ids_within_max_bytes}", "{ids_if_plain}")
+        for name, text in written.items()
+        if "{ids_within_max_bytes}" in text and name not in ("claim_skipping", "claim_items")
+    }
+
+
+def _fragment_suffix(query: str) -> str:
+    """Return the ending of a query's name that selects its fragments, or an empty string."""
+    for suffix in (IN_RANGES, AMONG_HELD):
+        if query.endswith(suffix):
+            return suffix
+    return ""
+
+
 def _lists(written: Mapping[str, str]) -> dict[str, str]:
-    """Return the fragments that list a job's fields. The queries name those that need more than a copy themselves."""
+    """Return the fragments that list a job's fields. A field that needs more than a copy is left to the queries."""
     hints = get_type_hints(JobRow)
 
     def read(table: Is) -> dict[str, str]:
+        """Return what selects each field from a table: its column, or a placeholder if the table has none."""
         absent = {name: f"{_ABSENT.get(_type(hint), 'cast(null as text)')} as {name}" for name, hint in hints.items()}
         return {name: name if table in field.traits else absent[name] for name, field in FIELDS.items()}
 
-    def copied(traits: Is, *others: str) -> dict[str, str]:
-        return {name: name for name in fields(traits) if name not in others}
+    def copied(traits: Is, *excluded: str) -> dict[str, str]:
+        return {name: name for name in fields(traits) if name not in excluded}
 
     claimed = {name: name for name in Claimed.__struct_fields__}
     linked = ("sequence", "halt")  # written with the job's links
@@ -126,7 +150,8 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
 
 def _type(hint: object) -> object:
     """Return the type of a field, without `None`."""
-    return (*get_args(hint), hint)[0]
+    members = get_args(hint)
+    return members[0] if members else hint
 
 
 def _field_fragments(dialect: str) -> dict[str, str]:
@@ -135,17 +160,20 @@ def _field_fragments(dialect: str) -> dict[str, str]:
     fragments = {f"end.{name}": str(at) for at, name in enumerate(End.__struct_fields__)}
     for record, hints in records.items():
         for at, (name, hint) in enumerate(hints.items()):
-            cast = "::uuid" if name == "id" else _CASTS.get(_type(hint), "")
-            fragments[f"{record}.{name}"] = (
-                f"json_extract(value, '$[{at}]')" if dialect == "sqlite" else f"(job ->> {at}){cast}"
-            )
+            if dialect == "sqlite":
+                expression = f"json_extract(value, '$[{at}]')"
+            else:
+                cast = "::uuid" if name == "id" else _CASTS.get(_type(hint), "")
+                expression = f"(job ->> {at}){cast}"
+            fragments[f"{record}.{name}"] = expression
     return fragments
 
 
 def _sections(text: str) -> list[tuple[str, str, str]]:
     """Return the kind, name and text of each query and fragment, without comments."""
     _, *pieces = _NAMED.split(text)
-    return list(zip(pieces[::3], pieces[1::3], map(_without_comments, pieces[2::3]), strict=True))
+    kinds, names, bodies = pieces[::3], pieces[1::3], pieces[2::3]
+    return list(zip(kinds, names, map(_without_comments, bodies), strict=True))
 
 
 def _without_comments(text: str) -> str:

@@ -5,6 +5,15 @@
 -- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permits
 -- that workers of earlier releases count. A partition is rechecked for held jobs that can be released at its `look_at`.
 --
+-- Some expressions in these files look redundant, but are not:
+--
+--   `state || ''`, `due + 0`   In a condition, keeps the planner from using that column's index. In a result, keeps the column
+--                              converters of the caller's connection from applying, and makes a UUID text.
+--   `(select true from ...)`   Like `exists`, but always a lookup for each row, which the planner cannot turn into a join.
+--                              It is null without a row, so `(select true ...) is null` is like `not exists`.
+--   `(select :now)`            Lets Postgres evaluate the time once for the statement.
+--   `where true`               Lets SQLite parse an `on conflict` that follows a `select`.
+--
 -- Queries that run on the caller's connection are passed by name to the public `Dialect` protocol, so their names and
 -- parameters must not change: see insert.py and transactional.py, and `find`.
 
@@ -93,7 +102,7 @@ select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_store
 select id, queue, task from rota_jobs where expires_at <= :now and worker is null order by expires_at limit :limit
 
 -- fragment: queued_queues
--- A skip scan of the index.
+-- The names of the queues that have queued jobs, found with a skip scan of the index.
 with recursive hop (name) as (
     select (select min(queue) from rota_jobs where state = 'queued')
     union all
@@ -132,16 +141,22 @@ select id, state from rota_history where id in :ids order by id
 -- Ask the workers of these running jobs to stop them.
 update rota_jobs set cancelling = true where id in :ids
 
+-- fragment: waits_for_links
+-- Whether a job waits for other jobs.
+waits > 0 and due = :never
+
 -- name: retry_waiting
 -- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position. A job that
 -- waits for other jobs, and so is due `:never`, only loses its own delay.
 update rota_jobs
-set state = case when waits > 0 and due = :never then state else 'queued' end, excused = claim, looks = 0, losses = 0,
-    spared = null,
+set state = case when {waits_for_links} then state else 'queued' end,
+    excused = claim, looks = 0, losses = 0, spared = null,
     not_before = case when not_before is not null then :now end,
-    listening = case when waits > 0 and due = :never then listening end,
-    due = case when waits > 0 and due = :never then due
-               when state in ('queued', 'held') and due < :now then due else :now end
+    listening = case when {waits_for_links} then listening end,
+    due = case when {waits_for_links} then due
+               when state in ('queued', 'held') and due < :now then due
+               else :now
+          end
 where id in :ids
 
 -- name: delete_waiting
@@ -171,8 +186,8 @@ release savepoint rota_mark
 rollback to savepoint rota_mark
 
 -- name: maintenance_due
--- Whether a partition's recheck is further ahead than the minute that claims set, which means that the clock was set back; and
--- whether a schedule and a lasting key have expired; and whether SQLite has an index to drop.
+-- Five flags. The first is whether a partition's recheck is over two minutes ahead. Claims set at most one minute, so the clock
+-- was set back. The others are whether a schedule or a lasting key has expired, and whether SQLite has either index to drop.
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
@@ -194,10 +209,10 @@ task, name, cron, zone, worker, settled_at, next_at, keep_until, last_at, missed
 update rota_jobs
 set priority = coalesce(:priority, priority),
     queue = coalesce(:queue, queue),
-    due = case when waits > 0 and due = :never then due else coalesce({edited_due}, due) end,
-    not_before = case when waits > 0 and due = :never then coalesce({edited_due}, not_before) end,
+    due = case when {waits_for_links} then due else coalesce({edited_due}, due) end,
+    not_before = case when {waits_for_links} then coalesce({edited_due}, not_before) end,
     state = case
-        when waits > 0 and due = :never then state
+        when {waits_for_links} then state
         when coalesce(:run_at - :now, :delay, case when state = 'scheduled' then 1 else 0 end) > 0 then 'scheduled'
         else 'queued'
     end,
@@ -210,6 +225,7 @@ where id in :ids
 select name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults from rota_tasks order by name
 
 -- fragment: count_differences
+-- The number of finished jobs minus their counters, by queue, task and state, where the two differ.
 select queue, task, state, sum(jobs), min(oldest)
 from (
     select queue, task, state, count(*) as jobs, min(due) as oldest from rota_history group by queue, task, state

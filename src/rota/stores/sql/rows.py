@@ -52,7 +52,10 @@ MERGE_FROM = 8
 _NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
+_WORKER_COLUMNS = [name for name in WorkerRow.__struct_fields__ if name != "app_retention"]
+"""The columns of the query `workers`. The app's retention is stored in `retentions`."""
 _HINTS = {name: (*get_args(hint), hint)[0] for name, hint in get_type_hints(JobRow).items()}
+"""The type of each field of `JobRow`, without `None`."""
 _STATE, _HELD_BY = (JobRow.__struct_fields__.index(name) for name in ("state", "held_by"))
 _FLAGS = [at for at, hint in enumerate(_HINTS.values()) if hint is bool]
 _NUMERIC_FIELDS = [name for name, hint in _HINTS.items() if hint is int]
@@ -161,7 +164,7 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     """
     calls = completion_calls(worker, completions, now)
     charging = charge_calls(worker, completions, now)
-    calls[:0] = charging
+    calls = charging + calls
     if charging or sum(query in COMPLETION_QUERIES or query == "continue_job" for query, _ in calls) > 1:
         claims = {completion.id: completion.claim for completion in completions}
         calls.insert(0, ("lock_completed", _batch(worker, claims, now)))
@@ -173,12 +176,15 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
 
     The queries lock every partition that the transaction will write, to keep the lock order.
     """
+    # An entry names its job only if the query has to check that the claim is current.
     entries = [
         (*astuple(charge), None if each.id in done else each.id, each.claim) for each in completions for charge in each.charges
     ]
     if not entries:
         return []
-    partitions = {entry[:2] for entry in entries}.union(*((*each.places, *each.closes) for each in completions))
+    partitions = {(name, key) for name, key, *_ in entries}
+    for completion in completions:
+        partitions.update(completion.places, completion.closes)
     return [
         ("lock_partitions", {"partitions": as_json(sorted(partitions))}),
         ("charge", {"entries": as_json(entries), "worker": worker, "now": now}),
@@ -243,7 +249,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
         outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
-        before_drop = bool(succeed) + bool(fail)
+        before_drop = -2 if requeue else -1  # `drop` is the last call, unless `put_back` follows it
         calls.insert(before_drop, ("keep_dropped_outcomes", outcomes))
         calls.append(("end_dropped_links", outcomes))
     return continued + calls
@@ -361,7 +367,8 @@ def failed_job(row: Row) -> FailedJob:
 def attempt(row: Row) -> AttemptRow:
     """Convert an attempt's row. It has a failure only if an error or a reason was stored."""
     *fields, kind, message, trace, cause = row
-    fields += [None if message is None else Failure(kind or "", message, trace or ""), cause]
+    failure = None if message is None else Failure(kind or "", message, trace or "")
+    fields += [failure, cause]
     return AttemptRow(*fields)
 
 
@@ -392,27 +399,34 @@ def worker_params(worker: WorkerRow, now: Micros | None) -> Params:
 
 
 def worker(row: Row) -> WorkerRow:
-    fields = list(row)
+    """Convert a row of the query `workers`."""
+    fields = dict(zip(_WORKER_COLUMNS, row, strict=True))
+    decode = msgspec.json.decode
     try:
-        fields[4] = None if row[4] is None else msgspec.json.decode(row[4], type=list[str])
-        fields[5] = msgspec.json.decode(row[5], type=list[str])
+        if fields["queues"] is not None:
+            fields["queues"] = decode(fields["queues"], type=list[str])
+        fields["tasks"] = decode(fields["tasks"], type=list[str])
     except msgspec.MsgspecError:  # one row must not hide all workers
-        fields[4], fields[5], fields[12] = [], [], "its record is corrupt"
-    fields[11] = bool(row[11])
-    fields[13] = None if row[13] is None else msgspec.json.decode(row[13], type=list[tuple[str, str]])
-    fields[14] = bool(row[14])
-    fields[15] = msgspec.json.decode(row[15] or "[]")
-    fields[16] = msgspec.json.decode(row[16] or "{}")
-    fields[18], app_retention = worker_retentions.decode(row[18])
-    fields[19], fields[21] = bool(row[19]), bool(row[21])
-    fields[22] = msgspec.json.decode(row[22] or "{}")
-    fields.append(app_retention)
-    return WorkerRow(*fields)
+        fields.update(queues=[], tasks=[], trouble="its record is corrupt")
+    if fields["limits"] is not None:
+        fields["limits"] = decode(fields["limits"], type=list[tuple[str, str]])
+    fields["excluded"] = decode(fields["excluded"] or "[]")
+    fields["task_versions"] = decode(fields["task_versions"] or "{}")
+    fields["retentions"], fields["app_retention"] = worker_retentions.decode(fields["retentions"])
+    fields["queue_slots"] = decode(fields["queue_slots"] or "{}")
+    for flag in ("asleep", "records_starts", "takes_requests", "quiet"):
+        fields[flag] = bool(fields[flag])
+    return WorkerRow(**fields)
 
 
 def count(row: Row) -> Count:
     queue, task, state, jobs, oldest = row
     return Count(queue, task, State(state), jobs, number(oldest))
+
+
+def as_dict(rows: Iterable[Row]) -> dict[Any, Any]:
+    """Return the second column of each row by its first."""
+    return {row[0]: row[1] for row in rows}
 
 
 def as_json(value: object) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -55,6 +56,18 @@ from rota.stores.sql.search.store import SqlSearch
 from rota.stores.sql.steps.store import SqlSteps
 from rota.stores.sql.transfer.store import SqlTransfer
 from rota.stores.sql.workers.store import SqlWorkers
+
+
+class _Timers(Struct, frozen=True):
+    """The row of the query `next_due`."""
+
+    due: Micros | None
+    expiry: Micros | None
+    now: Micros
+    links_pending: int | None
+    stored_run: Micros | None
+    keeps_timers: bool
+    """Whether the caller must set a timer for `due` and `expiry`, which it may otherwise leave to another worker."""
 
 
 class SqlStore(
@@ -168,23 +181,25 @@ class SqlStore(
         count = settled = 0
         expired: tuple[tuple[str, str], ...] = ()
         params = {"now": now, "wake_channel": self._database.idle_channel}
-        due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
-        if expiry is not None and expiry <= current_time:
+        timers = _Timers(*self._database.read("next_due", params)[0])
+        if timers.expiry is not None and timers.expiry <= timers.now:
             expired = self._cancel_expired(limit, now)
-            due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
-        if pending:
+            timers = _Timers(*self._database.read("next_due", params)[0])
+        if timers.links_pending:
             settled, count = settle(self._database, now)
-            due, expiry, current_time, pending, run, keeps_timers = self._database.read("next_due", params)[0]
-        if due is not None and due <= current_time and count < limit:
+            timers = _Timers(*self._database.read("next_due", params)[0])
+        if timers.due is not None and timers.due <= timers.now and count < limit:
             promote: Call = ("promote", {"limit": limit - count, "now": now, "claimant": claimant})
             # If a crash undoes this, the jobs are promoted again.
-            [[promoted, *_]], [timers] = self._database.send([promote, ("next_due", params)], durable=False)
+            [[promoted, *_]], [row] = self._database.send([promote, ("next_due", params)], durable=False)
             count += promoted
-            due, expiry, current_time, pending, run, keeps_timers = timers
-        waits = [max(0, at - current_time) for at in (due, expiry) if at is not None and (keeps_timers or at <= current_time)]
-        self._timer_reported(current_time + min(waits) if waits and now is None else None)
-        run_in = None if run is None else max(0, run - current_time)
-        return Promoted(count, 0 if pending else min(waits, default=None), len(expired), settled, run_in, expired)
+            timers = _Timers(*row)
+        times = [at for at in (timers.due, timers.expiry) if at is not None and (timers.keeps_timers or at <= timers.now)]
+        wait = max(0, min(times) - timers.now) if times else None
+        self._timer_reported(timers.now + wait if wait is not None and now is None else None)
+        next_in = 0 if timers.links_pending else wait
+        run_in = None if timers.stored_run is None else max(0, timers.stored_run - timers.now)
+        return Promoted(count, next_in, len(expired), settled, run_in, expired)
 
     def _timer_reported(self, at: Micros | None) -> None:
         """Note the time, by the database's clock, at which the caller of `promote` will call it again."""
@@ -216,13 +231,14 @@ class SqlStore(
         return SqlReader(self._database, PREVIEW)
 
     def job_detail(self, id: str) -> JobRow | None:
-        return next(iter(SqlReader(self._database, DETAIL).get([id])), None)
+        found = SqlReader(self._database, DETAIL).get([id])
+        return found[0] if found else None
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
         found = self._database.read("last_attempts", {"ids": [id], "limit": limit})
         if not found:
             return [], 0
-        total = found[0][-1]
+        total = found[0][-1]  # each row ends in the number of all attempts
         return [rows.attempt(row[:-1]) for row in reversed(found)], total - len(found)
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

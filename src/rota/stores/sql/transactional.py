@@ -75,7 +75,8 @@ def save_steps(
     yield from mark_steps(worker, job, claim)
     if items:
         yield add_links_call(job, items)
-    is_new = yield "insert_step", {"job_id": job, "name": step[0], "result": step[1]}
+    name, result = step
+    is_new = yield "insert_step", {"job_id": job, "name": name, "result": result}
     return Appended.SAVED if is_new else Appended.DIVERGED
 
 

@@ -47,6 +47,10 @@ class _Claim(NamedTuple):
     def losses(self) -> int:
         return total_losses(min(self.counted_losses, self.attempt - 1), self.spared)
 
+    @property
+    def is_last_attempt(self) -> bool:
+        return self.attempt >= self.max_attempts
+
 
 def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     """Rescue up to `limit` jobs of dead workers.
@@ -59,60 +63,78 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
         return []
     names: dict[str, str] = {worker: name for worker, name, _ in expired}
     recording = {worker for worker, _, records_starts in expired if records_starts}
-    claimed = list(starmap(_Claim, run("claimed_by", {"workers": list(names), "limit": limit})))
+    claimed = _claimed_by(run, list(names), limit)
+    job_counts = Counter(job.worker for job in claimed)
+    may_have_more = len(claimed) >= limit
+    if may_have_more:
+        # Two further jobs of each worker are enough to know whether a job was its only one, now and in the next rescue.
+        for worker, count in list(job_counts.items()):
+            rest = _claimed_by(run, [worker], count + 2)[count:]
+            job_counts[worker] += len(rest)
+            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
+                claimed += rest
+
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
     groups: dict[tuple[State, str, Cause | None], list[str]] = {}
-    held = Counter(job.worker for job in claimed)
-    full = len(claimed) >= limit
-    if full:
-        for worker in list(held):
-            rest = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": held[worker] + 2})))[held[worker] :]
-            held[worker] += len(rest)
-            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
-                claimed += rest
     for job in claimed:
-        last = job.attempt >= job.max_attempts
-        if last and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
+        if job.is_last_attempt and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
             unstarted.append(job)
             continue
-        alone = held[job.worker] == 1
-        spared = may_be_spared(job.losses) and not (alone or job.at_most_once or job.cancelling)
-        fails = (last and not spared) or job.at_most_once
-        state = State.CANCELLED if job.cancelling else State.FAILED if fails else State.QUEUED
-        lost.append(Lost(job.id, job.task, job.queue, job.attempt, job.worker, state, names[job.worker]))
-        reason, cause = f"worker lost: the lease of {lost[-1].who} ran out", None
-        if job.at_most_once and state is State.FAILED:
-            reason, cause = INTERRUPTED_PREFIX + reason, Cause.INTERRUPTED
-        elif spared:
-            cause = Cause.LOST_TOGETHER
-        elif alone and job.started and job.losses >= SUSPECT_AFTER:
-            reason, cause = f"{reason}, and it had no other job", Cause.LOST_ALONE
-        groups.setdefault((state, reason, cause), []).append(job.id)
+        loss, reason, cause = _judge_loss(job, names[job.worker], alone=job_counts[job.worker] == 1)
+        lost.append(loss)
+        groups.setdefault((loss.state, reason, cause), []).append(job.id)
+
     for (state, reason, cause), group in groups.items():
         _record_lost(run, state, group, reason, now, cause)
     _release_jobs(run, unstarted, "its worker was lost before it started", now, Cause.UNSTARTED)
     ids = [job.id for job in claimed]
-    if not full:
-        _delete_workers(run, list(names), ids, now)
-    else:
+    if may_have_more:
         _release_permits(run, ids, now)
+    else:
+        _delete_workers(run, list(names), ids, now)
     if any(job.state is State.QUEUED for job in lost):
         run("notify", {})
     return lost
 
 
+def _judge_loss(job: _Claim, worker_name: str, *, alone: bool) -> tuple[Lost, str, Cause | None]:
+    """Return what becomes of a dead worker's job, with the reason and the cause. `alone`: the worker had no other job."""
+    spared = may_be_spared(job.losses) and not (alone or job.at_most_once or job.cancelling)
+    if job.cancelling:
+        state = State.CANCELLED
+    elif job.at_most_once or (job.is_last_attempt and not spared):
+        state = State.FAILED
+    else:
+        state = State.QUEUED
+    loss = Lost(job.id, job.task, job.queue, job.attempt, job.worker, state, worker_name)
+    reason = f"worker lost: the lease of {loss.who} ran out"
+    if job.at_most_once and state is State.FAILED:
+        return loss, INTERRUPTED_PREFIX + reason, Cause.INTERRUPTED
+    if spared:
+        return loss, reason, Cause.LOST_TOGETHER
+    if alone and job.started and job.losses >= SUSPECT_AFTER:
+        return loss, f"{reason}, and it had no other job", Cause.LOST_ALONE
+    return loss, reason, None
+
+
+def _claimed_by(run: Run, workers: list[str], limit: int) -> list[_Claim]:
+    return list(starmap(_Claim, run("claimed_by", {"workers": workers, "limit": limit})))
+
+
 def leave(run: Run, worker: str, now: Micros | None) -> None:
     """Lock a worker so that it cannot claim, release its jobs, and delete it."""
     run("lock_worker", {"worker": worker})
-    claimed = list(starmap(_Claim, run("claimed_by", {"workers": [worker], "limit": _NO_LIMIT})))
-    _delete_workers(run, [worker], _release_jobs(run, claimed, "its worker left before it was done", now), now)
+    claimed = _claimed_by(run, [worker], _NO_LIMIT)
+    released = _release_jobs(run, claimed, "its worker left before it was done", now)
+    _delete_workers(run, [worker], released, now)
 
 
 def reconcile(run: Run, worker: str, in_flight: Sequence[str], now: Micros | None) -> int:
     """Release the worker's jobs that are not in `in_flight`, and return how many."""
     untracked = list(starmap(_Claim, run("untracked_claims", {"worker": worker, "ids": list(in_flight)})))
-    _release_permits(run, _release_jobs(run, untracked, "its worker never received the reply to its claim", now), now)
+    released = _release_jobs(run, untracked, "its worker never received the reply to its claim", now)
+    _release_permits(run, released, now)
     return len(untracked)
 
 
@@ -121,13 +143,14 @@ def finish_after(run: Run, worker: str, completions: Sequence[Completion], now: 
 
     Rows that no open transaction is finishing are locked first. The state of the other jobs is read afterwards.
     """
-    unlocked = {
-        (id, claim)
-        for id, claim in run("lock_own_jobs", {"ids": [completion.id for completion in completions], "worker": worker})
-    }
-    rolled_back = [completion for completion in completions if (completion.id, completion.claim) in unlocked]
-    rest = [completion for completion in completions if (completion.id, completion.claim) not in unlocked]
-    found = {row[0]: rows.job(row) for row in run("get", {"ids": [completion.id for completion in rest]})} if rest else {}
+    ids = [completion.id for completion in completions]
+    locked_here = {(id, claim) for id, claim in run("lock_own_jobs", {"ids": ids, "worker": worker})}
+    rolled_back = [completion for completion in completions if (completion.id, completion.claim) in locked_here]
+    rest = [completion for completion in completions if (completion.id, completion.claim) not in locked_here]
+    found: dict[str, JobRow] = {}
+    if rest:
+        jobs = map(rows.job, run("get", {"ids": [completion.id for completion in rest]}))
+        found = {job.id: job for job in jobs}
     states = {completion.id: _attempt_state(run, completion, worker, found.get(completion.id)) for completion in rest}
     done = frozenset(id for id, state in states.items() if state is State.SUCCEEDED)
     ended = [completion for completion in completions if states.get(completion.id) is not State.RUNNING]
@@ -199,25 +222,20 @@ def retry_from(run: Run, id: str, restart: Restart, now: Micros | None, only: Co
     if not _lock_states(run, [id]):
         return Changed(id, None, None)
     [[claim]] = run("claim_count", {"ids": [id]})
-    return change(run, Transition.RETRY, [id], now, only, restart=restart)[id] if claim == restart.claim else None
+    if claim != restart.claim:
+        return None
+    return change(run, Transition.RETRY, [id], now, only, restart=restart)[id]
 
 
 def _retry(
     run: Run, waiting: list[str], finished: Mapping[str, State], now: Micros | None, fresh: bool, restart: Restart | None
 ) -> list[str]:
     """Retry these locked jobs, and return those that were not refused."""
-    drops_steps, names = fresh or restart is not None, set(restart.names if restart else ())
-    children = run("unfinished_children", {"ids": [*waiting, *finished]}) if drops_steps else []
-    if drops_steps and (linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]):
-        with releasing_ids(run, linked):
-            if restart is None:
-                delete_steps(run, linked)
-            else:
-                forget(run, linked, restart)
-        for query in ("count_waits", "release_linked"):
-            run(query, {"ids": linked, "now": now})
-    if drops_steps and waiting:
-        run("forget_versions", {"ids": waiting})  # also of those without links
+    restarted_names = set(restart.names if restart else ())
+    children: list[Row] = []
+    if fresh or restart is not None:
+        children = run("unfinished_children", {"ids": [*waiting, *finished]})
+        _drop_steps(run, waiting, restart, now)
     if waiting:
         run("retry_waiting", {"ids": waiting, "now": now})
     retried = retry_finished(run, finished, now, fresh=fresh, restart=restart)
@@ -225,11 +243,26 @@ def _retry(
         _recheck_last_holders(run, followers, now)
         run("wait_again", {"ids": followers})
     moved = {*waiting, *(id for id in retried if id in finished)}
-    if unwanted := [child for job, name, child in children if job in moved and (fresh or name in names)]:
+    unwanted = [child for job, step, child in children if job in moved and (fresh or step in restarted_names)]
+    if unwanted:
         states = run("lock_unfinished", {"ids": unwanted})
         cancel_waiting(run, [id for id, state in states if state != State.RUNNING], RESTARTED, now)
         run("request_cancel", {"ids": [id for id, state in states if state == State.RUNNING]})
     return list(moved)
+
+
+def _drop_steps(run: Run, waiting: list[str], restart: Restart | None, now: Micros | None) -> None:
+    """Delete the steps of these waiting jobs: those that `restart` names, or all without one."""
+    if linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]:
+        with releasing_ids(run, linked):
+            if restart is None:
+                delete_steps(run, linked)
+            else:
+                forget(run, linked, restart)
+        for query in ("count_waits", "release_linked"):
+            run(query, {"ids": linked, "now": now})
+    if waiting:
+        run("forget_versions", {"ids": waiting})  # also of those without links
 
 
 def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> dict[str, Changed]:
@@ -248,9 +281,9 @@ def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: C
 
 def cancel_expired(run: Run, limit: int, now: Micros | None) -> tuple[tuple[str, str], ...]:
     """Cancel up to `limit` waiting jobs that have expired, and return the queue and task of each."""
-    rows = run("lock_expired", {"limit": limit, "now": now})
-    cancel_waiting(run, [row[0] for row in rows], EXPIRED, now)
-    return tuple((queue, task) for _, queue, task in rows)
+    expired = run("lock_expired", {"limit": limit, "now": now})
+    cancel_waiting(run, [id for id, _, _ in expired], EXPIRED, now)
+    return tuple((queue, task) for _, queue, task in expired)
 
 
 def cancel_waiting(run: Run, ids: list[str], reason: str, now: Micros | None) -> None:
@@ -287,7 +320,7 @@ def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | 
     once. A worker with an open transactional completion stays registered as dead until that ends.
     """
     recheck_partitions(run, [*run("partitions_with_held_jobs", {"now": now}), *run("partitions_of_jobs", {"ids": ids})], now)
-    gone = {row[0] for row in run("delete_workers", {"workers": workers})}
+    gone = {id for (id,) in run("delete_workers", {"workers": workers})}
     if kept := [worker for worker in workers if worker not in gone]:
         run("postpone_rescue", {"workers": kept, "wait": SECOND, "now": now})
 
@@ -305,7 +338,8 @@ def _release_jobs(
         _finalize(run, cancelled, State.CANCELLED, "cancelled", "cancelled while running", now)
     if requeued:
         _record(run, requeued, "released", reason, now, cause)
-        run("requeue", {"ids": requeued, "excuse": 1, "number": int(cause is not None), "reason": reason})
+        spared = int(cause is not None)
+        run("requeue", {"ids": requeued, "excuse": 1, "number": spared, "reason": reason})
         run("notify", {})
     return [job.id for job in claimed]
 

@@ -16,6 +16,9 @@ from rota.stores.sql import rows
 _COMMIT_TIME = SECOND // 10
 """How long an insert is given to commit. An item whose insert takes longer may be found only by a worker's next poll."""
 
+_StartOrder = tuple[bool, Micros, Micros]
+"""Whether an item has links, its `run_at` and its delay. The item that sorts first is the likeliest to be able to run."""
+
 
 def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
     """Return the one query that inserts an item, or `None` if the job is no item or has other options.
@@ -35,6 +38,7 @@ def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str 
     That is `leader`, or by default the oldest item.
     """
     groups = dict.fromkeys(map(group_in, contexts))
+    # A group without a wait has no batch to start early.
     return [("start_full_batch", {**group_params(group, now), "job_id": leader}) for group in groups if group and group.wait]
 
 
@@ -43,7 +47,7 @@ class NewItems:
 
     def __init__(self, now: Micros | None) -> None:
         self._now = now
-        self._groups: dict[Group, list[tuple[tuple[bool, Micros, Micros], str]]] = {}
+        self._groups: dict[Group, list[tuple[_StartOrder, str]]] = {}
 
     def note(self, job: NewJob) -> None:
         """Remember a job if it is an item."""

@@ -1,6 +1,7 @@
 -- The queries of batches. `rota.model.batches` describes how a job's context names its group.
 
 -- fragment: is_batch_item
+-- The context of an item begins with `{"rota.batch":`, and has the 32 characters of its group's id from position 17.
 substr(context, 3, 11) = 'rota.batch"'
 
 -- fragment: in_group
@@ -15,7 +16,8 @@ coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 (claim > 0 and not_before <= (select :now) and due <= not_before + 500000)
 
 -- fragment: own_time_has_come
--- Earlier releases put items with different waits in one group.
+-- Whether an item waits for nothing but its batch. It uses the item's own wait, because earlier releases put items with
+-- different waits in one group.
 (state <> 'scheduled' or due <= (select :now) + {item_wait} or {in_slack})
 
 -- fragment: due_after_links
@@ -33,7 +35,8 @@ coalesce(:run_at, :now + :delay) + case when coalesce(:run_at - :now, :delay) > 
 and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 
 -- fragment: joining_items
--- The items of an `ItemClaim`. The bound on retried items keeps the search from passing a backlog of new ones.
+-- The items of an `ItemClaim`, as the rest of a `select` after its columns. The bound `until` on retried items keeps the search
+-- from passing a backlog of new ones.
 from rota_jobs
 where {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
   and coalesce(spared, 0) = :spared
@@ -51,6 +54,7 @@ leads = null
 update rota_jobs set leads = null where id in :ids and leads and worker = :worker
 
 -- fragment: new_items
+-- The items of a group that may join a call and have used no attempt, oldest first.
 select id, state, claim from rota_jobs where {may_join} and claim = excused order by due, id
 
 -- fragment: batch_is_full

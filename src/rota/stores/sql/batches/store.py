@@ -16,6 +16,7 @@ from rota.stores.sql.feature import SqlFeature
 
 class SqlBatches(SqlFeature):
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
+        is_retry = request.attempts or request.spared
         params = {
             **group_params(request.group, now),
             "worker": request.worker,
@@ -23,7 +24,7 @@ class SqlBatches(SqlFeature):
             "names": [request.queue, pause_name(request.task), ALL_QUEUES],
             "number": request.attempts,
             "spared": request.spared,
-            "until": request.due + request.group.wait if request.attempts or request.spared else NEVER,
+            "until": request.due + request.group.wait if is_retry else NEVER,
             "limit": request.limit,
             "max_bytes": request.max_bytes,
             "skip_paused": False,  # `names` covers that
@@ -33,10 +34,12 @@ class SqlBatches(SqlFeature):
             ("stop_leading", {"worker": request.worker, "ids": list(request.own)}),
             ("start_full_batch", {**group_params(request.group, now), "job_id": None}),
         ]
-        claimed = rows.claimed(self._database.send(calls, durable=False)[0])
+        items, _, _ = self._database.send(calls, durable=False)
+        claimed = rows.claimed(items)
         if self._database.kind != "sqlite":
             return claimed
-        latest = machine_now() if now is None else now  # SQLite has read the items before it changed them
+        # A claim makes an item due now at the latest, but SQLite returns the items as they were before it.
+        latest = machine_now() if now is None else now
         return [replace(job, due=min(job.due, latest)) for job in claimed]
 
     def count_items(self, group: Group, now: Micros | None = None) -> int:

@@ -20,11 +20,11 @@ from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
 from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
-from rota.stores.base.dialect import Steps, postgres_state
+from rota.stores.base.dialect import Row, Steps, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches.items import NewItems
 from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.rows import as_json
+from rota.stores.sql.rows import as_dict, as_json
 
 T = TypeVar("T")
 
@@ -37,12 +37,23 @@ _is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
 
 
 class NewLink(NamedTuple):
+    """A link from a job to a parent that it waits for."""
+
     job: str
     name: str
+    """`AFTER`, or the name of the step that enqueued the parent."""
     n: int
+    """Its number among the links with this name. Link 0 of `AFTER` leads to the job's predecessor."""
     parent: str
     strict: bool = False
     output: bool = False
+
+
+class _Detached(NamedTuple):
+    """What `Linker` takes off a job."""
+
+    parents: tuple[Dependency, ...]
+    sequence: str | None
 
 
 class Linker:
@@ -54,7 +65,7 @@ class Linker:
 
     def __init__(self, now: Micros | None) -> None:
         self._items = NewItems(now)
-        self._linked: dict[str, tuple[tuple[Dependency, ...], str | None]] = {}
+        self._linked: dict[str, _Detached] = {}
         self._halting: set[str] = set()
 
     def detach(self, jobs: Iterable[NewJob]) -> Iterator[NewJob]:
@@ -62,7 +73,7 @@ class Linker:
         for job in jobs:
             self._items.note(job)
             if is_linked(job):
-                self._linked.setdefault(job.id, (job.after, job.sequence))
+                self._linked.setdefault(job.id, _Detached(job.after, job.sequence))
                 if job.halt:
                     self._halting.add(job.id)
                 yield replace(job, after=(), sequence=None, halt=False)
@@ -89,13 +100,15 @@ class Linker:
         for batch in batches([id for id in self._linked if id in order]):
             added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
         ids = sorted(added, key=order.__getitem__)
-        links = yield from _join_sequences({id: name for id in ids if (name := self._linked[id][1]) is not None})
+        sequences = {id: name for id in ids if (name := self._linked[id].sequence) is not None}
+        links = yield from _join_sequences(sequences)
         for batch in batches([id for id in ids if id in self._halting]):
             yield "set_halt", {"ids": batch}
         for id in ids:
-            for n, each in enumerate(self._linked[id][0], 1):
-                # A parent that comes later could form a cycle.
-                if order[each.parent] >= order[id] if each.parent in order else not _is_id(each.parent):
+            for n, each in enumerate(self._linked[id].parents, 1):
+                comes_later = each.parent in order and order[each.parent] >= order[id]  # it could form a cycle
+                is_malformed = each.parent not in order and not _is_id(each.parent)
+                if comes_later or is_malformed:
                     raise unknown_parent(id, each.parent)
                 links.append(NewLink(id, AFTER, n, each.parent, each.strict, each.output))
         yield from _put_links(links, order, callers=callers)
@@ -125,11 +138,11 @@ def retry_finished(
     sequences: dict[str, str] = {}
     links: list[NewLink] = []
     listening: set[str] = set()
-    level = dict(finished)
+    level = dict(finished)  # first the given jobs, then their children, and so on
     while level:
         names = run("finished_sequences", {"ids": list(level)})
         run("keep_outcomes", {"ids": list(level)})
-        moved = {row[0] for row in run("retry_finished", {"ids": list(level), "now": now})}
+        moved = {id for id, *_ in run("retry_finished", {"ids": list(level), "now": now})}
         ids = sorted(moved)
         retried += ids
         sequences |= {id: name for id, name in names if id in moved}
@@ -146,14 +159,10 @@ def retry_finished(
         run("delete_predecessors", {"ids": ids})
         reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
         links += reopened
-        gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
-        repeated = {
-            (job, name)
-            for job, name in gathers
-            if not run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
-        }
-        level = _lock_repeated(run, [link.parent for link in reopened if (link.job, link.name) in repeated])
-    halted = {id for (id,) in run("in_sequences", {"ids": retried})} if links else set()  # the others have yet to join
+        level = _lock_repeated(run, _repeatable_children(run, reopened))
+    halted: set[str] = set()
+    if links:  # so far, only the jobs that had halted their sequences are in them
+        halted = {id for (id,) in run("in_sequences", {"ids": retried})}
     predecessors = run_steps(run, _join_sequences(sequences))
     if links:
         links = _without_parents_behind(run, _following_newest(run, links), halted)
@@ -162,7 +171,7 @@ def retry_finished(
     run_steps(run, _put_links(all_links, (), callers=False))
     if links:
         run("mark_missing_children", {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE})
-    if linked := [row[0] for row in run("linked_jobs", {"ids": retried})]:
+    if linked := [id for (id,) in run("linked_jobs", {"ids": retried})]:
         listening.difference_update(link.job for link in all_links if link.name == AFTER)
         run("count_waits", {"ids": linked})
         run("begin_waiting", {"ids": [id for id in linked if id not in listening]})
@@ -175,16 +184,22 @@ def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
     params = {"ids": ids, "name": ID_PREFIX}
     before = run("message_arrivals", params)
     yield
-    if any(value is not None for *_, value in before):
-        had, has = (
-            {(job, arrival) for job, _, arrival, value in rows if value is None}
-            for rows in (before, run("message_arrivals", params))
-        )
-        for job, name, arrival, value in before:
-            if value is not None and (job, arrival) in had and (job, arrival) not in has:
-                run("delete_named", {"job_id": job, "names": [name]})
-                if lasting := msgspec.json.decode(value):
-                    run("delete_key", {"task": NO_TASK, "key": lasting[0], "job_id": lasting[1]})
+    # The row of a message has no value. The row of its id has one, and the same arrival.
+    message_ids = [(job, name, arrival, value) for job, name, arrival, value in before if value is not None]
+    if not message_ids:
+        return
+    lost = _message_arrivals(before) - _message_arrivals(run("message_arrivals", params))
+    for job, name, arrival, value in message_ids:
+        if (job, arrival) in lost:
+            run("delete_named", {"job_id": job, "names": [name]})
+            if lasting_key := msgspec.json.decode(value):
+                key, holder, *_ = lasting_key
+                run("delete_key", {"task": NO_TASK, "key": key, "job_id": holder})
+
+
+def _message_arrivals(rows: Iterable[Row]) -> set[tuple[str, Micros]]:
+    """Return the job and the arrival of each signal and message among the rows of `message_arrivals`."""
+    return {(job, arrival) for job, _, arrival, value in rows if value is None}
 
 
 def delete_steps(run: Run, ids: list[str]) -> None:
@@ -198,7 +213,9 @@ def delete_steps(run: Run, ids: list[str]) -> None:
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
     """Delete some of the steps, signals and items of these jobs."""
     for id in ids:
-        kept = [(new, *row) for old, new in restart.signals for row in run("take_signal", {"job_id": id, "name": old})]
+        kept = []  # the signals that are stored again, under their new names
+        for old, new in restart.signals:
+            kept += [(new, value, arrival) for value, arrival in run("take_signal", {"job_id": id, "name": old})]
         for names in batches(list(restart.names)):
             run("delete_named", {"job_id": id, "names": names})
         for name, value, arrival in kept:
@@ -211,26 +228,41 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:
     """Reopen the links to these retried jobs that their followers have not gone on from. Return those followers, locked."""
-    found = [(new_link(*link), last, awaited) for *link, last, awaited in run("ended_follower_links", {"ids": retried})]
+    rows = run("ended_follower_links", {"ids": retried})
+    found = [(new_link(*link), last_step, is_awaited) for *link, last_step, is_awaited in rows]
     if not found:
         return []
     states = run("lock_unfinished", {"ids": list({link.job for link, _, _ in found})})
     waiting = {id for id, state in states if state != State.RUNNING}
-    passed = list({link.job for link, last, _ in found if link.name not in (last, AFTER)})
-    gathering = {(job, name) for job, name in run("open_steps", {"ids": passed})} if passed else set()
+    with_later_steps = list({link.job for link, last_step, _ in found if link.name not in (last_step, AFTER)})
+    gathering: set[tuple[str, str]] = set()
+    if with_later_steps:
+        gathering = {(job, name) for job, name in run("open_steps", {"ids": with_later_steps})}
     is_behind = cache(partial(_is_behind_in_sequence, run))
     own = set(retried)
-    links = [
-        link
-        for link, last, awaited in found
-        if link.job in waiting
-        and (link.name == last or (link.job, link.name) in gathering or link.job in own)
-        and not (awaited and is_behind(link.parent))
-    ]
+    links = []
+    for link, last_step, is_awaited in found:
+        is_still_needed = link.name == last_step or (link.job, link.name) in gathering or link.job in own
+        if link.job not in waiting or not is_still_needed:
+            continue
+        if is_awaited and is_behind(link.parent):  # the parent may be waiting for this follower
+            continue
+        links.append(link)
     run_steps(run, _put_links(links, own, callers=False))
     followers = list({link.job for link in links})
     run("count_waits", {"ids": followers})
     return followers
+
+
+def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
+    """Return the children that these links lead to, except those of a gather in which a job runs at most once."""
+    gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
+    repeatable = set()
+    for job, name in gathers:
+        marks = run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
+        if not marks:
+            repeatable.add((job, name))
+    return [link.parent for link in reopened if (link.job, link.name) in repeatable]
 
 
 def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
@@ -247,7 +279,7 @@ def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
     if not strict:
         return links
     parents = list({link.parent for link in strict})
-    newest = {row[0]: row[1] for row in run("newest_debounced", {"ids": parents})}
+    newest = as_dict(run("newest_debounced", {"ids": parents}))
     redirected = []
     for link in links:
         if link in strict and link.parent in newest:
@@ -298,10 +330,15 @@ def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, cou
         awaited: set[str] = set()
         if inserted := [id for id in parents if id in own]:
             awaited.update(id for (id,) in (yield "await", {"ids": inserted}))
-        for tries_left in reversed(range(1 if callers else _LOCK_TRIES)):
+        await_query = "await_committed" if callers else "await_unlocked"
+        tries = 1 if callers else _LOCK_TRIES
+        for tries_left in reversed(range(tries)):
             if others := list(parents - awaited):
-                awaited.update(id for (id,) in (yield "await_committed" if callers else "await_unlocked", {"ids": others}))
-            if not (tries_left and parents != awaited and (yield "await_briefly_locked", {"ids": list(parents - awaited)})):
+                awaited.update(id for (id,) in (yield await_query, {"ids": others}))
+            if not tries_left or parents == awaited:
+                break
+            is_worth_retrying = yield "await_briefly_locked", {"ids": list(parents - awaited)}
+            if not is_worth_retrying:
                 break
         yield "put_links", {"entries": links_json(batch, awaited), "count": count}
 
@@ -335,14 +372,16 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
     last: dict[str, tuple[str | None, int]] = {}
     for batch in batches(names):
         found = yield "last_tickets", {"names": batch}
-        last |= {name: (id, ticket) for name, id, ticket in sorted(found, key=itemgetter(2))}
+        by_ticket = sorted(found, key=itemgetter(2))  # so that the highest ticket of each sequence wins
+        last |= {name: (id, ticket) for name, id, ticket in by_ticket}
     links: list[NewLink] = []
     for batch in batches(list(sequences)):
         places: dict[str, tuple[str, int]] = {}
         for id in batch:
             name = sequences[id]
             predecessor, ticket = last.get(name, (None, 0))
-            last[name], places[id] = (id, ticket + 1), (name, ticket + 1)
+            last[name] = (id, ticket + 1)
+            places[id] = (name, ticket + 1)
             if predecessor is not None:
                 links.append(NewLink(id, AFTER, 0, predecessor))
         yield "set_tickets", {"ids": batch, "entries": as_json(places)}

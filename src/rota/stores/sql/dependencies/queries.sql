@@ -41,10 +41,11 @@ where job in :ids
 order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), name, n
 
 -- name: link_sizes
--- The approximate size of each of these jobs' links.
-select job, cast(sum(200 + coalesce(length(result), 0) + coalesce(length(reason), 0) + coalesce((
-    select length(result) from rota_links where parent = l.parent and job = {no_job}
-), 0)) as bigint)
+-- The approximate size of each of these jobs' links: 200 characters for each, its texts, and the kept result of its parent.
+select job, cast(sum(
+    200 + coalesce(length(result), 0) + coalesce(length(reason), 0)
+    + coalesce((select length(result) from rota_links where parent = l.parent and job = {no_job}), 0)
+) as bigint)
 from rota_links as l
 where job in :ids
 group by job
@@ -212,16 +213,26 @@ order by created_at, id
 -- its parent has the same outcome as then, and its result was not dropped. So is one of a gather whose error was caught.
 update rota_links as l
 set stage = 'new'
-where job in :ids and n > 0 and parent is not null and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or coalesce(
+where job in :ids and n > 0 and parent is not null
+  and (stage <> 'counted' or outcome is null or outcome <> 'succeeded' or {parent_has_changed})
+  and (outcome is null and stage <> 'counted' or {error_was_not_caught})
+returning job, name, n, parent, is_strict, output
+
+-- fragment: parent_has_changed
+-- Whether the parent of the succeeded link `l` is unfinished again, or has another outcome now, in its row or as a kept one.
+coalesce(
     (select true from rota_jobs where id = l.parent),
     (select state <> 'succeeded' or {result_differs} from rota_history where id = l.parent),
     (select outcome <> 'succeeded' or {result_differs} from rota_links where parent = l.parent and job = {no_job}),
     false
-))
-  and (outcome is null and stage <> 'counted' or (select true from rota_links where job = l.job and name = l.name || :name and n = 0) is null)
-returning job, name, n, parent, is_strict, output
+)
+
+-- fragment: error_was_not_caught
+-- Whether the gather of the link `l` lacks the mark of a caught error, whose name ends in `:name`.
+(select true from rota_links where job = l.job and name = l.name || :name and n = 0) is null
 
 -- fragment: result_differs
+-- Whether the link `l` needs its parent's result, and that has changed or was dropped.
 (l.output and (coalesce(result, '') <> coalesce(l.result, '') or (result is null and reason is not null)))
 
 -- name: in_sequences
@@ -326,7 +337,7 @@ from rota_jobs as j
 where id in :ids and coalesce(sequence, debounce_key) is not null
 
 -- name: blocking_halted
--- The oldest halted jobs whose sequence has unfinished ones.
+-- The oldest halted jobs whose sequence has unfinished ones. The inner limit cuts nothing, but keeps the subquery's own order.
 select id
 from (select id, sequence from rota_history where {is_halted} order by sequence, ticket limit :never) as h
 where (select true from rota_jobs where sequence = h.sequence limit 1)
@@ -350,6 +361,7 @@ select distinct parent from rota_links where parent in :ids and n > 0
 select distinct job from rota_links where job in :ids
 
 -- fragment: insert_kept
+-- Begins the insert of kept outcomes. The parent, the name, the outcome, the reason and the result must follow.
 insert into rota_links (job, n, is_strict, output, stage, parent, name, outcome, reason, result)
 select {no_job}, 0, false, false, 'counted',
 
@@ -372,7 +384,7 @@ where true
 {replace_kept}
 
 -- name: kept_outcomes
--- The kept outcomes of these jobs.
+-- The kept outcomes of these jobs. The task begins at character 38 of the name, after the id and a space.
 select parent, substr(name, 38), outcome, result, reason
 from rota_links
 where parent in :ids and job = {no_job}
@@ -405,12 +417,18 @@ with ended as (
     select j.id, j.queue, j.task,
            case when j.not_before > e.since and j.not_before <= :now then j.not_before else coalesce(e.since, :now) end as since
     from ended as e cross join rota_jobs as j
-    where j.id = e.job and j.worker is null and j.due + 0 = :never and (e.broken > 0 or (
-        e.links >= j.waits and coalesce(j.not_before, 0) <= :now
-        and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null
-        and (select true from rota_history where {is_halted} and sequence = j.sequence limit 1) is null
-    ))
+    where j.id = e.job and j.worker is null and j.due + 0 = :never and (
+        -- It would be cancelled,
+        e.broken > 0
+        -- or released: all its links have ended, its own time has come, and it is the first of its sequence, if any.
+        or (
+            e.links >= j.waits and coalesce(j.not_before, 0) <= :now
+            and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null
+            and (select true from rota_history where {is_halted} and sequence = j.sequence limit 1) is null
+        )
+    )
     union all
+    -- A scheduled job that others wait for, and that has expired, would be cancelled too.
     select id, queue, task, expires_at
     from rota_jobs
     where expires_at is not null and worker is null and expires_at <= :now and awaited and state || '' = 'scheduled' and due + 0 > :now

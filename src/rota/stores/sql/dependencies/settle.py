@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
@@ -20,7 +20,7 @@ from rota.stores.sql.database import Database, Run, Send, run_steps
 from rota.stores.sql.dependencies.links import NewLink, links_json, new_link
 from rota.stores.sql.keys.debounce import supersede_steps
 from rota.stores.sql.messages.envelopes import hand_over
-from rota.stores.sql.rows import as_json
+from rota.stores.sql.rows import as_dict, as_json
 from rota.stores.sql.transitions import cancel_waiting
 
 _MAX_LINKS = 1_000
@@ -37,7 +37,10 @@ class Settlement(NamedTuple):
 
 
 class _Pending(NamedTuple):
+    """A link that has yet to be settled."""
+
     address: object
+    """Where the database has its row. That changes when the row is written."""
     link: NewLink
     stage: str
     outcome: State
@@ -54,7 +57,8 @@ def settle(database: Database, now: Micros | None) -> Settlement:
         done, more, has_envelopes = database.fast_transaction(partial(_round, limit=_MAX_LINKS - links, now=now))
         if has_envelopes and (handed := hand_over(database, now)):
             done = Settlement(done.links + handed, done.queued + 1)
-        links, queued = links + done.links, queued + done.queued
+        links += done.links
+        queued += done.queued
         if not (more and done.links) or links >= _MAX_LINKS:
             break
     return Settlement(links, queued)
@@ -70,20 +74,25 @@ def settle_if_pending(database: Database, now: Micros | None) -> None:
 def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Settlement, bool, bool]:
     """Return what was settled, whether links are still pending, and whether envelopes may have been abandoned."""
     run = one_by_one(send)
-    pending = [
-        _Pending(address, new_link(*link), stage, State(outcome or State.CANCELLED), reason if outcome else DELETED)
-        for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit})
-    ]
+    pending = []
+    for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit}):
+        if not outcome:  # the parent was deleted
+            outcome, reason = State.CANCELLED, DELETED
+        pending.append(_Pending(address, new_link(*link), stage, State(outcome), reason))
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
     ended, redirected = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
     counted, relinked = _count(send, ended, now)
-    stopped = _cancel_children(run, [each.link for each in pending if each.stage == "abandoned" and each.link.parent], now)
-    opened = _open(run, [each.link for each in pending if each.stage == "new"] + stopped + relinked + redirected, now)
+    abandoned = [each.link for each in pending if each.stage == "abandoned" and each.link.parent]
+    stopped = _cancel_children(run, abandoned, now)
+    new = [each.link for each in pending if each.stage == "new"]
+    opened = _open(run, new + stopped + relinked + redirected, now)
     _delete_orphans(run, {link.job for link in stopped})
     done = Settlement(counted.links + opened, counted.queued)
     notify: list[Call] = [("notify", {})] if counted.links or stopped else []
-    more = bool(commit([*notify, ("links_pending", {})])[-1])
-    return done, more, more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
+    *_, still_pending = commit([*notify, ("links_pending", {})])
+    more = bool(still_pending)
+    has_envelopes = more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
+    return done, more, has_envelopes
 
 
 def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending], list[NewLink]]:
@@ -91,7 +100,7 @@ def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending
     cancelled = {each.link.parent for each in ended if each.link.name == AFTER and each.outcome is State.CANCELLED}
     if not cancelled:
         return ended, []
-    successors = {row[0]: row[1] for row in run("superseded", {"ids": list(cancelled)})}
+    successors = as_dict(run("superseded", {"ids": list(cancelled)}))
     to_count: list[_Pending] = []
     redirected: list[NewLink] = []
     for each in ended:
@@ -107,50 +116,85 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     if not ended:
         return Settlement(0, 0), []
     jobs = {each.link.job for each in ended}
-    # The predecessor may have been cancelled while a job before it is still unfinished.
-    in_sequence = [each.link.job for each in ended if each.link.n == 0]
-    calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
-    unfinished, *predecessors = send([*calls, ("predecessors", {"ids": in_sequence})] if in_sequence else calls)
-    busy = {id for id, _, locked in unfinished if not locked}
-    locked = {id for id, _, _ in unfinished} - busy
-    earlier = {id: other for found in predecessors for id, other in found if other is not None and id in locked}
+    locked, busy, earlier = _lock_waiting(send, jobs, ended)
     counted = [each for each in ended if each.link.job not in busy and not (each.link.n == 0 and each.link.job in earlier)]
-    causes: dict[str, tuple[str, str]] = {}
-    for each in counted:
-        if each.link.strict and each.outcome is not State.SUCCEEDED and each.link.job in locked:
-            causes.setdefault(each.link.job, (each.link.parent, cancel_reason(each.link.parent, each.outcome, each.reason)))
-    cancelled: dict[tuple[str, str], list[str]] = {}
-    for id, cause in causes.items():
-        cancelled.setdefault(cause, []).append(id)
-    cancellations: list[Call] = []
-    for (parent, reason), ids in cancelled.items():
-        cancellations.append(("finalize", {"ids": ids, "state": "cancelled", "reason": reason, "now": now}))
-        cancellations.append(("set_cancelled_by", {"ids": ids, "cause": parent}))
+    causes = _cancel_causes(counted, locked)
     live = [each for each in counted if each.link.job in locked and each.link.job not in causes]
     waits = Counter(each.link.job for each in live if each.link.parent is not None)
-    # A signal or a child that did not succeed wakes its job. Any other child does so only if it was the last of its gather.
-    woken: dict[str | None, set[str]] = {}
-    for each in live:
-        if each.link.name != AFTER:
-            is_urgent = each.link.parent is None or each.outcome is not State.SUCCEEDED
-            woken.setdefault(None if is_urgent else each.link.name, set()).add(each.link.job)
-    _, _, *results = send(
+    wakes = _wake_calls(live, now)
+    _, _, released, *later_results = send(
         [
             ("set_stage", {"rowids": [each.address for each in counted], "stage": "counted"}),
             ("subtract_waits", {"ids": list(waits), "entries": as_json(dict(waits))}),
             ("release_linked", {"ids": list(waits), "now": now}),
-            *(("wake", {"ids": list(ids), "name": name, "now": now}) for name, ids in woken.items()),
-            *cancellations,
+            *wakes,
+            *_cancel_calls(causes, now),
         ]
     )
-    if late := {each.link.job for each in ended if each.link.name.endswith(_ENVELOPE)} - locked - busy:
+    woken = later_results[: len(wakes)]
+
+    # A job that is neither locked nor busy has finished or was deleted.
+    with_envelopes = {each.link.job for each in ended if each.link.name.endswith(_ENVELOPE)}
+    if late := with_envelopes - locked - busy:
         send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
     _delete_orphans(one_by_one(send), jobs - locked - busy)
+
     relinked = [NewLink(id, AFTER, 0, other) for id, other in earlier.items()]
-    queued = {id for rows in results[: 1 + len(woken)] for id, is_queued, *_ in rows if is_queued}
-    if starts := start_calls((context for _, _, context in results[0]), now):
+    queued = {id for rows in (released, *woken) for id, is_queued, *_ in rows if is_queued}
+    if starts := start_calls((context for _, _, context in released), now):
         queued.update(id for rows in send(starts) for id, *_ in rows)
     return Settlement(len(counted), len(queued)), relinked
+
+
+def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tuple[set[str], set[str], dict[str, str]]:
+    """Lock the unfinished jobs of these links.
+
+    Return those that are locked now, those that another transaction has locked, and the earlier job of a sequence that each
+    locked job must still wait for. There may be one, because a predecessor can be cancelled before its turn.
+    """
+    calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
+    if in_sequence := [each.link.job for each in ended if each.link.n == 0]:
+        calls.append(("predecessors", {"ids": in_sequence}))
+    unfinished, *predecessors = send(calls)
+    busy = {id for id, _, is_locked in unfinished if not is_locked}
+    locked = {id for id, _, _ in unfinished} - busy
+    earlier = {id: other for found in predecessors for id, other in found if other is not None and id in locked}
+    return locked, busy, earlier
+
+
+def _cancel_causes(counted: Sequence[_Pending], locked: set[str]) -> dict[str, tuple[str, str]]:
+    """Return the locked jobs that a parent's outcome cancels, each with the first such parent and the reason."""
+    causes: dict[str, tuple[str, str]] = {}
+    for each in counted:
+        link = each.link
+        if link.strict and each.outcome is not State.SUCCEEDED and link.job in locked:
+            causes.setdefault(link.job, (link.parent, cancel_reason(link.parent, each.outcome, each.reason)))
+    return causes
+
+
+def _cancel_calls(causes: Mapping[str, tuple[str, str]], now: Micros | None) -> list[Call]:
+    by_cause: dict[tuple[str, str], list[str]] = {}
+    for id, cause in causes.items():
+        by_cause.setdefault(cause, []).append(id)
+    calls: list[Call] = []
+    for (parent, reason), ids in by_cause.items():
+        calls.append(("finalize", {"ids": ids, "state": "cancelled", "reason": reason, "now": now}))
+        calls.append(("set_cancelled_by", {"ids": ids, "cause": parent}))
+    return calls
+
+
+def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
+    """Return the queries that wake the jobs of these links.
+
+    A signal, or a child that did not succeed, always wakes its job. Any other child does so only as the last of its gather.
+    """
+    by_gather: dict[str | None, set[str]] = {}
+    for each in counted:
+        if each.link.name != AFTER:
+            always_wakes = each.link.parent is None or each.outcome is not State.SUCCEEDED
+            gather = None if always_wakes else each.link.name
+            by_gather.setdefault(gather, set()).add(each.link.job)
+    return [("wake", {"ids": list(ids), "name": gather, "now": now}) for gather, ids in by_gather.items()]
 
 
 def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
@@ -178,7 +222,9 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
     run("put_links", {"entries": links_json(links, awaited), "count": False})
     if locked_predecessors := [link.parent for link in links if link.n == 0 and link.parent in awaited]:
         run_steps(run, supersede_steps(locked_predecessors, now))
-    busy = {id for (id,) in run("unfinished_ids", {"ids": list(parents - awaited)})} if parents != awaited else set()
+    busy: set[str] = set()
+    if parents != awaited:
+        busy = {id for (id,) in run("unfinished_ids", {"ids": list(parents - awaited)})}
     return sum(link.parent not in busy for link in links)
 
 
@@ -189,4 +235,5 @@ def _delete_orphans(run: Run, jobs: set[str]) -> None:
 
 
 def one_by_one(send: Send) -> Run:
+    """Return a function that sends each query in a round trip of its own."""
     return lambda query, params: send([(query, params)])[0]

@@ -16,12 +16,14 @@ from rota.stores.sql.feature import SqlFeature
 class SqlHistory(SqlFeature):
     def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
         found = self._database.read("read_history", {"ranges": _as_json(ranges), "now": now})
-        present = next(position for series, position, _ in found if series is None)
-        return present, [HistoryRow(*row) for row in found if row[0] is not None]
+        # One row has no series, and the current time in place of its position.
+        current_time = next(position for series, position, _ in found if series is None)
+        return current_time, [HistoryRow(series, position, data) for series, position, data in found if series is not None]
 
     def put_history(self, row: HistoryRow) -> int:
         calls = [("put_history", {"entries": _as_json([row])}), ("count_history", {"series": row.series})]
-        return int(self._database.send(calls, durable=False)[1][0][0])
+        _, [[count]] = self._database.send(calls, durable=False)
+        return int(count)
 
     def swap_history(
         self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]

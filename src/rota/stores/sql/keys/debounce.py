@@ -21,7 +21,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     found = yield "lock_debounced", key | {"job_id": job.id, "now": now}
     if not found:
         return None
-    [[id, running, created_at, due, released_by, released_key, led, now]] = found
+    [[id, running, created_at, due, released_by, released_key, leader_context, now]] = found
     assert now is not None
     if running:
         yield "release_key", {"ids": [id]}
@@ -29,7 +29,9 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     wanted = now + job.delay if job.run_at is None else job.run_at
     max_due = None if job.max_delay is None else created_at + job.max_delay
     due = debounced_due(due, wanted, max_due, now)
-    expires_at = job.expires_at if job.expires_at is not None or job.expires is None else max(due, now) + job.expires
+    expires_at = job.expires_at
+    if expires_at is None and job.expires is not None:
+        expires_at = max(due, now) + job.expires
     changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls}
     yield "replace_waiting", changes | {"jobs": as_json([astuple(job)]), "now": now}
     for call in start_calls([job.context], now, id):
@@ -40,7 +42,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
         return str(id)
     if released_by is not None:
         yield "recheck_partitions", {"partitions": as_json([(released_by, released_key)]), "now": now}
-    for call in start_calls([led], now):  # the batch that it led may still be full
+    for call in start_calls([leader_context], now):  # the batch that it led may still be full
         yield call
     yield "notify_enqueued", {}
     return str(id)
@@ -59,7 +61,11 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
             if locked and (yield from supersede_steps([predecessor], now)):
                 return
         yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
-    elif not callers or not (yield "link_unseen_predecessor", {"job_id": job.id}):
+    elif callers:
+        linked = yield "link_unseen_predecessor", {"job_id": job.id}
+        if not linked:
+            return
+    else:
         return
     yield "count_waits", {"ids": [job.id]}
     yield "begin_waiting", {"ids": [job.id]}

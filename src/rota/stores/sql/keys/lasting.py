@@ -6,9 +6,10 @@ key holds without a job, even if the caller commits after an error or a cancella
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import msgspec
+from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -22,6 +23,20 @@ _PRUNE_BATCH = 2_000
 _MAX_PRUNE_BATCHES = 100
 
 
+class KeyEntry(Struct, frozen=True, array_like=True):
+    """An entry of the query `confirm_keys`, which reads the fields in this order and sets the two times itself."""
+
+    task: str
+    key: str
+    job: str
+    created_at: None = None
+    expires_at: None = None
+    digest: str | None = None
+    jobs: Sequence[str] | None = None
+    span: Micros | None = None
+    """How long the key lasts. Without a span, it lasts forever."""
+
+
 def add_steps(
     jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], Steps[list[Inserted]]]
 ) -> Steps[list[Inserted]]:
@@ -32,46 +47,82 @@ def add_steps(
             firsts.setdefault(name, job)
     holders = yield from reserve_steps(firsts, now)
     reserved = {name: job for name, job in firsts.items() if name not in holders}
-    rest = [job for job in jobs if (name := _name(job)) is None or reserved.get(name) is job]
-    results = dict(zip((job.id for job in rest), (yield from add(rest)) if rest else (), strict=True))
-    holders |= {name: results[job.id].id for name, job in reserved.items()}
-    if added := [(name, job) for name, job in reserved.items() if holders[name] == job.id]:
-        entries = [
-            (*name, job.id, None, None, None, None, None if job.key_for == NEVER else job.key_for) for name, job in added
-        ]
+
+    to_add = []
+    for job in jobs:
+        name = _name(job)
+        if name is None or reserved.get(name) is job:
+            to_add.append(job)
+    results: dict[str, Inserted] = {}
+    if to_add:
+        inserted = yield from add(to_add)
+        results = dict(zip((job.id for job in to_add), inserted, strict=True))
+
+    entries = []
+    for (task, key), job in reserved.items():
+        holders[task, key] = results[job.id].id
+        if holders[task, key] == job.id:  # otherwise an unfinished job has it as its unique key
+            entries.append(KeyEntry(task, key, job.id, span=None if job.key_for == NEVER else job.key_for))
+    if entries:
         yield "confirm_keys", {"entries": as_json(entries), "now": now}
-    return [Inserted(holders[name], holders[name] != job.id) if (name := _name(job)) else results[job.id] for job in jobs]
+
+    all_results = []
+    for job in jobs:
+        if name := _name(job):
+            all_results.append(Inserted(holders[name], existed=holders[name] != job.id))
+        else:
+            all_results.append(results[job.id])
+    return all_results
 
 
 def add_requests(
     run: Run, jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], list[Inserted]]
 ) -> list[Inserted]:
     """Insert with `add` all jobs but those of repeated requests, and store the keys of the new requests."""
-    firsts = {job.request.key: job.request for job in reversed(jobs) if job.request}
-    ids: dict[str, Sequence[str]] = {}
-    new: dict[str, dict[int, str]] = {}
-    while left := sorted(firsts.keys() - ids.keys() - new.keys()):  # a key may be pruned between two queries
-        entries = as_json([(NO_TASK, key, firsts[key].first) for key in left])
-        reserved = {id for (id,) in run("reserve_keys", {"entries": entries})}
-        new |= {key: {} for key in left if firsts[key].first in reserved}
-        ids |= {
-            found.key: found.jobs for found in run_steps(run, find_steps([(NO_TASK, key) for key in left if key not in new]))
-        }
-    rest = [job for job in jobs if not (call := job.request) or (call.key in new and call.first == firsts[call.key].first)]
+    firsts = {job.request.key: job.request for job in reversed(jobs) if job.request}  # the first request with each key
+    new_keys, ids = _reserve_requests(run, {key: request.first for key, request in firsts.items()})
+    ids_by_position: dict[str, dict[int, str]] = {key: {} for key in new_keys}
+
+    to_add = []
+    for job in jobs:
+        request = job.request
+        if not request or (request.key in ids_by_position and request.first == firsts[request.key].first):
+            to_add.append(job)
+    inserted = add([replace(job, request=None) for job in to_add]) if to_add else []
     results: dict[str, Inserted] = {}
-    for job, result in zip(rest, add([replace(job, request=None) for job in rest]) if rest else (), strict=True):
+    for job, result in zip(to_add, inserted, strict=True):
         results[job.id] = result
         if job.request:
-            new[job.request.key][job.request.position] = result.id
-    if new:
-        ids |= {key: list(added.values()) for key, added in new.items()}
-        keys = [(NO_TASK, key, firsts[key].first, None, None, firsts[key].digest, ids[key], REQUEST_SPAN) for key in new]
-        run("confirm_keys", {"entries": as_json(keys), "now": now})
+            ids_by_position[job.request.key][job.request.position] = result.id
+
+    entries = []
+    for key, added in ids_by_position.items():
+        ids[key] = list(added.values())
+        first = firsts[key]
+        entries.append(KeyEntry(NO_TASK, key, first.first, digest=first.digest, jobs=ids[key], span=REQUEST_SPAN))
+    if entries:
+        run("confirm_keys", {"entries": as_json(entries), "now": now})
+
+    # A job of a repeated request gets the id at its position in the original request, or the last id if that was shorter.
     for job in jobs:
         if job.request and job.id not in results:
-            id = ids[job.request.key][: job.request.position + 1][-1]
-            results[job.id] = Inserted(id, id != job.id)
+            original = ids[job.request.key]
+            id = original[min(job.request.position, len(original) - 1)]
+            results[job.id] = Inserted(id, existed=id != job.id)
     return [results[job.id] for job in jobs]
+
+
+def _reserve_requests(run: Run, first_jobs: Mapping[str, str]) -> tuple[list[str], dict[str, Sequence[str]]]:
+    """Reserve the keys of requests, each for its first job. Return the keys that are new, and the job ids of the others."""
+    new: list[str] = []
+    ids: dict[str, Sequence[str]] = {}
+    while left := sorted(first_jobs.keys() - ids.keys() - set(new)):  # a key may be pruned between two queries
+        entries = as_json([(NO_TASK, key, first_jobs[key]) for key in left])
+        reserved = {id for (id,) in run("reserve_keys", {"entries": entries})}
+        new += [key for key in left if first_jobs[key] in reserved]
+        taken = [(NO_TASK, key) for key in left if first_jobs[key] not in reserved]
+        ids |= {found.key: found.jobs for found in run_steps(run, find_steps(taken))}
+    return new, ids
 
 
 def key_of_row(row: Row) -> LastingKey:
@@ -99,15 +150,17 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
             id = left[key.name].id
             if key.holds_at(at) or (key.job == id and key.created_at):  # the latter is a repeated insert
                 holders[key.name] = key.job
-            elif not (yield "reserve_expired_key", {"task": key.task, "key": key.key, "job_id": id, "now": at}):
-                continue
-            del left[key.name]
+                del left[key.name]
+            elif (yield "reserve_expired_key", {"task": key.task, "key": key.key, "job_id": id, "now": at}):
+                del left[key.name]
     return holders
 
 
 def find_steps(names: Sequence[KeyName]) -> Steps[list[LastingKey]]:
     """`ExtendedStore.find_keys`, to run on any connection."""
-    found = (yield "find_keys", {"entries": as_json(names), "now": None}) if names else []
+    if not names:
+        return []
+    found = yield "find_keys", {"entries": as_json(names), "now": None}
     return [key_of_row(fields) for _, *fields in found]
 
 

@@ -27,9 +27,8 @@ class SqlKeys(SqlFeature):
         return [id for (id,) in self._database.read("scheduled_at", {"run_at": due, "limit": limit})]
 
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
-        return [
-            key_of_row(row) for row in self._database.read("list_keys", {"task": after[0], "key": after[1], "limit": limit})
-        ]
+        task, key = after
+        return [key_of_row(row) for row in self._database.read("list_keys", {"task": task, "key": key, "limit": limit})]
 
     def delete_key(self, key: LastingKey) -> None:
         self._database.send([("delete_key", {"task": key.task, "key": key.key, "job_id": key.job})])

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved, Rotation
@@ -23,7 +24,7 @@ from rota.rules.limits.admission import (
     starts_until,
 )
 from rota.rules.limits.partitions import Partition
-from rota.rules.limits.sizes import Concurrency, Rate
+from rota.rules.limits.sizes import Concurrency, Rate, Size
 from rota.rules.limits.turns import Entry
 from rota.rules.queues.pauses import paused_tasks
 from rota.stores.base import Limits
@@ -33,13 +34,31 @@ from rota.stores.shared.rotation import advance, in_start_order
 from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
 from rota.stores.sql.limits.turns import Band, held_in_turn, note_move
-from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, count_usage, lock_partitions, partitions_json
+from rota.stores.sql.limits.usage import (
+    RECHECK_INTERVAL,
+    AdmissionContext,
+    LockedPartitions,
+    PartitionUpdate,
+    count_usage,
+    lock_partitions,
+    partitions_json,
+)
 from rota.stores.sql.rows import as_json, has_queued_call
 
 _PARTITION_BATCH = 100
 """Maximum number of partitions that one transaction rechecks."""
 _RELEASE_BATCH = 200
 """Maximum number of held jobs that one transaction releases, per partition and queue."""
+
+
+class _ReleasePlan(NamedTuple):
+    """What to do with the partitions that are due for a recheck."""
+
+    by_count: dict[int, list[Partition]]
+    """The partitions that have capacity, by the number of jobs to release from each."""
+    unknown: list[Partition]
+    """The partitions of limits that this worker does not know."""
+    updates: list[PartitionUpdate]
 
 
 def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: Micros | None) -> AdmissionResult:
@@ -52,13 +71,17 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             return AdmissionResult([], {}, 0, False, False, time_until_available(available_at))
     claims: list[Claimed] = []
     permits: dict[str, Permits] = {}
-    held, releases, multipliers = 0, 0, dict[Partition, int]()
-    more, limited, reserved, other_queues, next_in = True, False, False, False, None
+    multipliers: dict[Partition, int] = {}  # a partition whose released jobs did not start releases more the next time
+    held = releases = 0
+    limited = reserved = other_queues = False
+    more = True
+    next_in = None
     starts = None
     for _ in range(MAX_STEPS):
         step = database.fast_transaction(partial(claim, context, len(claims), limited, releases < MAX_RECHECKS))
         if step.due:
-            releases, next_in = releases + 1, 0
+            releases += 1
+            next_in = 0
             other_queues |= database.fast_transaction(partial(release_held_jobs, context, multipliers))
             continue
         claims += step.claimed
@@ -70,10 +93,11 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
         next_in = step.next_in
         for partition in step.skipped:
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
-        if step.exhausted and not (step.skipped and releases < MAX_RECHECKS):
+        may_release_more = step.skipped and releases < MAX_RECHECKS
+        if step.exhausted and not may_release_more:
             more = other_queues
         elif step.starts is None and not request.may_be_cut(job.args for job in claims):
-            continue  # not after a reservation: another step would make those jobs late
+            continue  # a step that has reserved start times is the last, because another would make those jobs late
         starts = step.starts
         break
     return AdmissionResult(in_start_order(request.rotation, claims), permits, held, reserved, more, next_in, starts)
@@ -102,10 +126,14 @@ def _has_work(database: Database, context: AdmissionContext) -> bool:
 
 
 def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Micros) -> int:
-    """Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn."""
-    single = rate.has_costs and request.rotation is not None and request.rotation.by_key
-    most = 1 if single else max(1, request.starts or request.slots)
-    return min(starts_until(rate, usage, now, now + HORIZON if request.starts else now), most)
+    """Return how many held jobs a partition of a rate limit releases.
+
+    Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn.
+    """
+    one_at_a_time = rate.has_costs and request.rotation is not None and request.rotation.by_key
+    most = 1 if one_at_a_time else max(1, request.starts or request.slots)
+    until = now + HORIZON if request.starts else now
+    return min(starts_until(rate, usage, now, until), most)
 
 
 def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition, int], send: Send, commit: Send) -> bool:
@@ -113,76 +141,75 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
 
     If this worker knows a job's task but not the limit that holds it, the limit no longer applies and the job is released.
     """
-    due, overrides = send(
-        [
-            (
-                "due_partitions",
-                {"names": context.names, "worker": context.request.worker, "limit": _PARTITION_BATCH, "now": context.now},
-            ),
-            ("overrides", {}),
-        ]
-    )
+    request = context.request
+    params = {"names": context.names, "worker": request.worker, "limit": _PARTITION_BATCH, "now": context.now}
+    due, overrides = send([("due_partitions", params), ("overrides", {})])
     if not due:
         return False
     sizes = context.sizes(overrides)
     locked = count_usage([Partition(*row) for row in due], context.now, send)
-    by_count: dict[int, list[Partition]] = {}
-    unknown: list[Partition] = []
-    updates = []
-    for partition, state in locked.states.items():
-        size = size_of(partition, sizes, state.usage)
-        available_at = state.available_at(size, state.usage, locked.now)
-        recheck_at = locked.now + RECHECK_INTERVAL
-        starts, wanted = 1, state.usage.wanted
-        if isinstance(size, Rate) and available_at is not None:
-            starts = _starts_to_release(context.request, size, state.usage, locked.now)
-            available_at = locked.now if starts else available_at - (LEAD if context.request.starts else 0)
-            wanted = None if starts else wanted  # the job may be gone; if not, it is held again
-        if size is None:
-            unknown.append(partition)
-            recheck_at = locked.now
-        elif available_at == locked.now:
-            free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else starts
-            count = min(free_permits * multipliers.get(partition, 1), _RELEASE_BATCH)
-            by_count.setdefault(count, []).append(partition)
-            if count < free_permits:
-                recheck_at = locked.now
-        elif available_at is not None:
-            recheck_at = min(recheck_at, available_at)
-        updates.append(
-            (
-                partition.limit,
-                partition.key,
-                None,
-                None,
-                available_at if available_at != locked.now else None,
-                recheck_at,
-                None,
-                wanted,
-            )
-        )
-    request = context.request
+    by_count, unknown, updates = _plan_release(request, locked, sizes, multipliers)
+
     rotation = request.rotation if request.rotation is not None and request.rotation.by_key else None
     if rotation is not None:
-        calls = _release_in_turn_calls(context, rotation, by_count, send)
+        releases = _release_in_turn_calls(context, rotation, by_count, send)
     else:
-        calls = [_release_call(released, count) for count, released in by_count.items()]
+        releases = [_release_call(partitions, count) for count, partitions in by_count.items()]
     if unknown:
-        calls.append(_release_call(unknown, _RELEASE_BATCH, context.request.worker))
-    released = len(calls)
-    calls.append(("update_partitions", {"partitions": as_json(updates)}))
+        releases.append(_release_call(unknown, _RELEASE_BATCH, request.worker))
+    calls: list[Call] = [*releases, ("update_partitions", {"partitions": as_json(updates)})]
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
-    jobs = [job for result in send(calls)[:released] for job in result]
+    results = send(calls)
+    jobs = [job for result in results[: len(releases)] for job in result]
     if by_count and rotation is None and request.skip_tasks:
         for skip in _further_skips(context, {task for _, task in jobs}, send):
-            more = send([_release_call(released, count, skip=skip) for count, released in by_count.items()])
+            more = send([_release_call(partitions, count, skip=skip) for count, partitions in by_count.items()])
             jobs += [job for result in more for job in result]
+
+    # Other workers are woken for the released jobs that this worker may not claim itself.
     queues = [queue for queue, _ in jobs]
     other_queues = not set(request.queues).issuperset(queues)
-    own = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
-    if other_queues or len(queues) > own:
+    own_capacity = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
+    if other_queues or len(jobs) > own_capacity:
         commit([("notify", {})])
     return other_queues
+
+
+def _plan_release(
+    request: ClaimRequest, locked: LockedPartitions, sizes: Mapping[str, Size], multipliers: Mapping[Partition, int]
+) -> _ReleasePlan:
+    """Decide how many jobs each locked partition releases, and when it is rechecked next."""
+    plan = _ReleasePlan({}, [], [])
+    now = locked.now
+    for partition, state in locked.states.items():
+        size = size_of(partition, sizes, state.usage)
+        available_at = state.available_at(size, state.usage, now)
+        starts = 1
+        wanted = state.usage.wanted
+        if isinstance(size, Rate) and available_at is not None:
+            starts = _starts_to_release(request, size, state.usage, now)
+            if starts:
+                available_at = now
+                wanted = None  # the job that wanted these units may be gone; if not, it is held again
+            elif request.starts:
+                available_at -= LEAD
+        recheck_at = now + RECHECK_INTERVAL
+        if size is None:
+            plan.unknown.append(partition)
+            recheck_at = now
+        elif available_at == now:
+            free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else starts
+            count = min(free_permits * multipliers.get(partition, 1), _RELEASE_BATCH)
+            plan.by_count.setdefault(count, []).append(partition)
+            if count < free_permits:
+                recheck_at = now
+        elif available_at is not None:
+            recheck_at = min(recheck_at, available_at)
+        opens_at = available_at if available_at != now else None
+        plan.updates.append(
+            PartitionUpdate(name=partition.limit, key=partition.key, opens_at=opens_at, recheck_at=recheck_at, wanted=wanted)
+        )
+    return plan
 
 
 def _release_in_turn_calls(
@@ -212,7 +239,7 @@ def _further_skips(context: AdmissionContext, released: set[str], send: Send) ->
         return []
     if len(skipped) > 1:
         [pauses] = send([("paused", {"now": context.now})])
-        paused = skipped.intersection(paused_tasks(row[0] for row in pauses))
+        paused = skipped.intersection(paused_tasks(name for name, _, _ in pauses))
         if paused != skipped and not paused.isdisjoint(released):
             return [sorted(paused), sorted(skipped)]
     return [sorted(skipped)]

@@ -22,7 +22,7 @@ from rota.stores.base.limits import has_costs
 from rota.stores.shared.chunks import CANDIDATE_BATCH, first_batch
 from rota.stores.sql.database import Send
 from rota.stores.sql.limits.turns import Band, choose_candidates, note_move, oldest_calls, record_turn_calls
-from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, lock_partitions
+from rota.stores.sql.limits.usage import RECHECK_INTERVAL, AdmissionContext, LockedPartitions, PartitionUpdate, lock_partitions
 from rota.stores.sql.rows import as_json, insert_permits_call
 
 _RATE_RETENTION: Micros = 3_600 * SECOND
@@ -59,10 +59,13 @@ def claim(
     job has limits and so they can be prefetched.
     """
     request = context.request
-    slots, left = max(0, min(request.slots, request.limit) - claimed_so_far), request.limit - claimed_so_far
+    left = request.limit - claimed_so_far
+    slots = max(0, min(request.slots, request.limit) - claimed_so_far)
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
     starts = max(1, request.starts - claimed_so_far) if request.starts and slots else 0
-    batch = CANDIDATE_BATCH if limited and slots else first_batch(slots, starts, request.held_per_job) or left
+    batch = CANDIDATE_BATCH if limited and slots else (first_batch(slots, starts, request.held_per_job) or left)
+
+    # Read the candidates.
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
     if batch > 0 and request.queues:
         calls += oldest_calls(context, batch)
@@ -73,45 +76,52 @@ def claim(
         return ClaimStep(due=True)
     jobs, last_held_by, all_seen = choose_candidates(context, found, batch, send)
     if not jobs:
-        return ClaimStep(
-            exhausted=True, next_in=time_until_available(*commit([context.next_available, context.any_partition_due]))
-        )
+        available_at, due = commit([context.next_available, context.any_partition_due])
+        return ClaimStep(exhausted=True, next_in=time_until_available(available_at, due))
+
+    # Lock their partitions, and decide which of them start.
     candidates = _with_partitions(context, jobs)
     required = {candidate.id: candidate.instances for candidate in candidates}
     involved = {*last_held_by.values(), *(partition for needed in set(required.values()) for partition in needed)}
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
     by_key = request.rotation is not None and request.rotation.by_key
     # Held jobs are released only `LEAD` ahead. Queued ones must not reserve their start times before that.
-    yields = (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
-    admitted, held, admission = _decide(candidates, sizes, locked, slots, at_once, left, starts, LEAD if yields else HORIZON)
+    held_jobs_go_first = (
+        (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
+    )
+    horizon = LEAD if held_jobs_go_first else HORIZON
+    admitted, held, admission = _decide(candidates, sizes, locked, slots, at_once, left, starts, horizon)
     times = admission.starts
     skipped = _skipped_partitions(last_held_by, required, sizes, locked, admitted, held)
-    examined = len(admitted) + len(held)
+    stopped_early = len(admitted) + len(held) < len(jobs)
     limited = limited or bool(held) or any(map(required.get, admitted))
     claims = [job for job in jobs if job.id in admitted]
     permits = _permits(claims, required, sizes)
+
+    # Write the decisions.
     calls = _write_calls(request.worker, claims, permits, locked, held, context.now)
     if by_key:
         released = [(job, last_held_by[job.id]) for job in jobs if job.id in last_held_by]
-        calls += record_turn_calls(
-            [(job, by) for job, by in released if job.id in admitted or held.get(job.id, by) != by], send
-        )
+        # A released job has had its turn if it starts, or if another partition holds it now.
+        had_turn = [(job, by) for job, by in released if job.id in admitted or (job.id in held and held[job.id] != by)]
+        calls += record_turn_calls(had_turn, send)
     if request.rotation is not None and request.rotation.key_spans:
         _note_holds(request.rotation, jobs, held)
     if times:
         calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
     calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
-    if examined < len(jobs) or skipped:
+    if stopped_early or skipped:
         # Another worker may take the jobs that were locked but left, or those that will be released.
         calls.append(("notify", {}))
     *_, available_at, due = commit([*calls, context.next_available, context.any_partition_due])
+    is_full = len(admitted) >= left or (limited and len(admitted) >= slots)
     return ClaimStep(
         claimed=claims,
         permits=permits,
         held=len(held),
         limited=limited,
-        reserved=examined < len(jobs) and len(admitted) < slots,
-        exhausted=examined < len(jobs) or all_seen or len(admitted) >= left or (limited and len(admitted) >= slots),
+        reserved=stopped_early and len(admitted) < slots,
+        exhausted=stopped_early or all_seen or is_full,
         skipped=skipped,
         next_in=time_until_available(available_at, due),
         starts=locked.reserved(times, sizes) if times else None,
@@ -127,7 +137,8 @@ def _note_holds(rotation: Rotation, jobs: Iterable[Claimed], held: Mapping[str, 
 def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list[Candidate]:
     """Return each job with its costs and partitions, among the limits that the worker knows. Most jobs share a cached tuple."""
     cache: dict[tuple[Partition, ...], tuple[Partition, ...]] = {}
-    limits, candidates = context.limits, []
+    limits = context.limits
+    candidates = []
     costly = has_costs(limits.sizes({}))
     for job in jobs:
         partitions = limits.instances(job.id, job.task, job.args)
@@ -227,9 +238,15 @@ def partition_update_calls(
     skipped: Iterable[Partition],
     reserves: bool,
 ) -> list[Call]:
-    """Return the query that updates the partitions, if any of them changed. `reserves`: claims reserve start times."""
-    now, holders, lead = locked.now, set(holders), LEAD if reserves else 0
-    updates: list[tuple[object, ...]] = []
+    """Return the query that updates the partitions, if any of them changed.
+
+    `after` has the new usage of the partitions that were used. `holders` have just held a job, and `skipped` are as in
+    `ClaimStep`. `reserves` is whether claims reserve start times, for which a rate limit opens `LEAD` early.
+    """
+    now = locked.now
+    holders = set(holders)
+    lead = LEAD if reserves else 0
+    updates: list[PartitionUpdate] = []
     for partition, before in locked.states.items():
         size = size_of(partition, sizes, before.usage)
         usage = after.get(partition, before.usage)
@@ -239,7 +256,9 @@ def partition_update_calls(
             if available_at - lead > now:
                 available_at -= lead
             elif partition in after and partition not in holders:  # more start times are free
-                available_at, recheck_at = now, None if recheck_at is None else now
+                available_at = now
+                if recheck_at is not None:
+                    recheck_at = now
         if partition in holders or partition in after:
             opens_at = available_at if available_at != now else None
         if partition in skipped and available_at == now:
@@ -249,16 +268,30 @@ def partition_update_calls(
         elif recheck_at is not None and available_at is not None and available_at != now:
             recheck_at = min(recheck_at, available_at)
         if isinstance(size, Rate) and partition in after:
-            keep = now + size.span(max(1, usage.used or 1)) + _RATE_RETENTION
             updates.append(
-                (partition.limit, partition.key, usage.started_at, keep, opens_at, recheck_at, usage.used, usage.wanted)
+                PartitionUpdate(
+                    name=partition.limit,
+                    key=partition.key,
+                    started_at=usage.started_at,
+                    keep_until=now + size.span(max(1, usage.used or 1)) + _RATE_RETENTION,
+                    opens_at=opens_at,
+                    recheck_at=recheck_at,
+                    used=usage.used,
+                    wanted=usage.wanted,
+                )
             )
         elif (opens_at, recheck_at) != (before.opens_at, before.recheck_at):
-            updates.append((partition.limit, partition.key, None, None, opens_at, recheck_at, None, usage.wanted))
+            updates.append(
+                PartitionUpdate(
+                    name=partition.limit, key=partition.key, opens_at=opens_at, recheck_at=recheck_at, wanted=usage.wanted
+                )
+            )
     return [("update_partitions", {"partitions": as_json(updates)})] if updates else []
 
 
 def time_until_available(available_at: Sequence[Row], due: Sequence[Row] = ()) -> Micros | None:
     """Return the time until a partition has capacity again: 0 if one is due for a recheck, `None` if unknown."""
     at, now = available_at[0]
-    return 0 if due else None if at is None else max(0, at - now)
+    if due:
+        return 0
+    return None if at is None else max(0, at - now)

@@ -22,10 +22,11 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
     calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
     if cooldowns:
         calls.append(("start_cooldown", {"cooldowns": as_json(cooldowns), "now": now}))
-    if others := sorted(partition for partition in freed if partition[0] not in terms.limits):
+    if others := sorted((name, key) for name, key in freed if name not in terms.limits):
         calls.append(("recheck_partitions", {"partitions": as_json(others), "now": now}))
-    if passed := [(name, key, *terms.limits[name]) for name, key in freed if name in terms.limits]:
+    handed_over = [(name, key, *terms.limits[name]) for name, key in freed if name in terms.limits]
+    if handed_over:
         params = {"worker": request.worker, "queues": list(dict.fromkeys(request.queues)), "limit": request.limit, "now": now}
-        limits = {"partitions": as_json(passed), "names": list(terms.names), "many": MAX_DUE_PARTITIONS}
+        limits = {"partitions": as_json(handed_over), "names": list(terms.names), "many": MAX_DUE_PARTITIONS}
         calls.append(("hand_over", params | claim_bounds(request) | limits))
     return calls

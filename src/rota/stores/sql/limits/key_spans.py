@@ -17,7 +17,7 @@ from rota.stores.sql.rows import as_json
 RESCAN_INTERVAL = 1.0
 """The least seconds between searches of a whole band. They find the jobs that were committed late."""
 RESCAN_SHARE = 0.05
-"""The most time that those searches may take."""
+"""The largest fraction of a worker's time that those searches may take."""
 _MAX_SKIPPED = 200
 """Turns step over this many skipped jobs without spans."""
 _MAX_KEYS = 1_000
@@ -71,7 +71,7 @@ def forget_expired(rotation: Rotation) -> None:
 
 def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Params, send: Send) -> str:
     """Return the spans of the first `wanted` keys after `after` that still have jobs, as JSON. Forget those that have none."""
-    keys = sorted(spans.by_key, key=lambda key: (key <= after, key))
+    keys = sorted(spans.by_key, key=lambda key: (key <= after, key))  # wraps around after the last key
     found: list[str] = []
     count = wanted
     while keys and len(found) < wanted:

@@ -83,7 +83,8 @@ class SqlLimits(SqlFeature):
         return {(name, key): read_size(size) for name, key, size in found if size is not None}
 
     def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
-        found = self._database.read("list_key_sizes", {"name": after[0], "key": after[1], "limit": limit})
+        name, key = after
+        found = self._database.read("list_key_sizes", {"name": name, "key": key, "limit": limit})
         return [KeySize(*row) for row in found]
 
     def rooms(self) -> list[LimitRow]:

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import groupby, islice
+from itertools import groupby, islice, starmap
+from operator import attrgetter
 from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
-from rota._utils.clock import monotonic
+from rota._utils.clock import Micros, monotonic
 from rota.model import Claimed, ClaimRequest, Rotation
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.turns import Entry, by_key, by_weight
@@ -56,6 +57,18 @@ class Candidates(NamedTuple):
     """Whether there are no others."""
 
 
+class _HeldJob(NamedTuple):
+    """A row of `first_held_jobs`."""
+
+    limit: str
+    key: str
+    queue: str
+    priority: int
+    fairness_key: str
+    due: Micros
+    id: str
+
+
 def oldest_calls(context: AdmissionContext, batch: int) -> list[Call]:
     """Return the queries for the first queued jobs: one, or one per queue if queues take turns."""
     request = context.request
@@ -65,10 +78,14 @@ def oldest_calls(context: AdmissionContext, batch: int) -> list[Call]:
 
 
 def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]], batch: int, send: Send) -> Candidates:
-    """Return up to `batch` candidates, given the results of `oldest_calls`."""
+    """Return up to `batch` candidates, given the results of `oldest_calls`.
+
+    A candidate's row has the fields of `Claimed`, and then the limit and the key of the partition that last held it.
+    """
     request, rotation = context.request, context.request.rotation
     lists = [claimed(row[:-2] for row in rows) for rows in results]
     last_held_by = _last_held_by(row for rows in results for row in rows)
+    # A list that was cut off, by its length or its size, may have more jobs behind it.
     full = [jobs for jobs in lists if len(jobs) >= batch or request.may_be_cut(job.args for job in jobs)]
     jobs = oldest = [job for jobs in lists for job in jobs]
     if rotation is not None and rotation.weights:
@@ -97,22 +114,26 @@ def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]]
     ]
     ids: list[str] = []
     oldest: dict[Band, list[Entry]] = {}
-    for many, rows in zip(by_count, send(calls) if calls else (), strict=True):
-        ordered = sorted(rows, key=lambda row: (*row[:3], -row[3], row[5], row[6]))
-        for (name, key, queue), group in groupby(ordered, lambda row: tuple(row[:3])):
+    results = send(calls) if calls else []
+    for many, rows in zip(by_count, results, strict=True):
+        jobs = sorted(starmap(_HeldJob, rows), key=lambda job: (job.limit, job.key, job.queue, -job.priority, job.due, job.id))
+        for (name, key, queue), group in groupby(jobs, attrgetter("limit", "key", "queue")):
             found = list(group)
-            for row in found:
+            lowest_priority = found[-1].priority
+            for job in found:
                 # With fewer jobs there is no choice. With more, some are joined by open transactions and cannot start yet.
-                if len(found) == many and row[3] == found[-1][3]:
-                    oldest.setdefault(Band(queue, row[3], Partition(name, key)), []).append(Entry(*row[4:]))
+                if len(found) == many and job.priority == lowest_priority:
+                    band = Band(queue, job.priority, Partition(name, key))
+                    oldest.setdefault(band, []).append(Entry(job.fairness_key, job.due, job.id))
                 else:
-                    ids.append(row[6])
+                    ids.append(job.id)
     turns = _partition_turns({band.partition for band in oldest if band.partition}, send)
     last = {band: turns[band.partition].get(band.label) for band in oldest if band.partition}
     wanted = {band: len(entries) for band, entries in oldest.items()}
     skip_tasks = {band.queue: skip for band in oldest}
     for band, chosen in _read_in_turn(rotation, oldest, wanted, last, skip_tasks, send).items():
-        ids += list(dict.fromkeys([*chosen, *(entry.id for entry in oldest[band])]))[: wanted[band]]
+        oldest_ids = [entry.id for entry in oldest[band]]  # these fill up if too few were chosen
+        ids += list(dict.fromkeys(chosen + oldest_ids))[: wanted[band]]
     return ids
 
 
@@ -121,7 +142,7 @@ def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send)
     turns = _partition_turns({partition for _, partition in released}, send)
     for job, partition in released:
         label = Band(job.queue, job.priority).label
-        turns[partition].pop(label, None)
+        turns[partition].pop(label, None)  # moves the band to the end, where the latest are
         turns[partition][label] = job.fair or ""
     latest = {partition: dict(list(keys.items())[-_MAX_PARTITION_TURNS:]) for partition, keys in turns.items()}
     return [
@@ -137,7 +158,7 @@ def note_move(rotation: Rotation, task: str, band: Band, entry: Entry) -> None:
 
 
 def _last_held_by(rows: Iterable[Row]) -> dict[str, Partition]:
-    return {row[0]: Partition(*row[-2:]) for row in rows if row[-2] is not None}
+    return {id: Partition(limit, key) for id, *_, limit, key in rows if limit is not None}
 
 
 def _ids_in_turn(
@@ -153,11 +174,12 @@ def _ids_in_turn(
     wanted = Counter(bands)
     entries: dict[Band, list[Entry]] = {band: [] for band in wanted}
     for job in oldest:
-        entries.get(Band(job.queue, job.priority), []).append(Entry(job.fair or "", job.due, job.id))
+        band = Band(job.queue, job.priority)
+        if band in entries:
+            entries[band].append(Entry(job.fair or "", job.due, job.id))
     last = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
-    chosen = _read_in_turn(
-        rotation, {band: entries[band] for band in wanted if band in longer}, wanted, last, request.skip_tasks, send
-    )
+    incomplete = {band: entries[band] for band in wanted if band in longer}
+    chosen = _read_in_turn(rotation, incomplete, wanted, last, request.skip_tasks, send)
     ordered = {band: iter(chosen.get(band) or by_key(entries[band], last[band])) for band in wanted}
     ids = []
     for band in bands:
@@ -178,7 +200,8 @@ def _read_in_turn(
     """Return the next ids of each band. There are fewer than wanted if some keys have too few jobs for all rounds."""
     if not oldest:
         return {}
-    began, positions = monotonic(), rotation.keyless_positions
+    began = monotonic()
+    positions = rotation.keyless_positions  # where the search for each band's jobs without a key resumes
     if began >= rotation.rescan_at:
         positions.clear()
         rotation.rescan_at = began + key_spans.RESCAN_INTERVAL
@@ -186,10 +209,12 @@ def _read_in_turn(
     skips = {band: as_json(skip_tasks.get(band.queue, ())) for band in oldest}
     calls: list[Call] = []
     for band, entries in oldest.items():
-        first, after = entries[0], last[band]
+        first = entries[0]
+        after = last[band]
         if after is None:
             after = first.key
-        due, id = max(positions.get((band, skips[band]), (first.due, first.id)), (first.due, first.id))
+        band_start = (first.due, first.id)
+        due, id = max(positions.get((band, skips[band]), band_start), band_start)
         params = {"queue": band.queue, "priority": band.priority, "since": first.due, "since_id": first.id, "skip": skips[band]}
         params |= {"after": after, "first_due": due, "job_id": id, "many": wanted[band]}
         if band.partition is not None:
@@ -199,13 +224,15 @@ def _read_in_turn(
         else:
             calls.append(("next_in_turn" + band.suffix, params))
     results = send(calls)
-    if not positions:
+    if not positions:  # this was a search from the start, and those may take only a share of the time
         rotation.rescan_at = max(rotation.rescan_at, began + (monotonic() - began) / key_spans.RESCAN_SHARE)
     chosen = {}
     for (band, entries), rows in zip(oldest.items(), results, strict=True):
         found = [Entry(key, due, id) for key, due, id, _ in rows if key is not None]
-        _, due, id, rounds = next(row for row in rows if row[0] is None)
-        positions[band, skips[band]] = min(((row[1], row[2]) for row in rows if row[0] == ""), default=(due, id))
+        # One row has a null key. It has the position of the band's last job and the number of rounds.
+        band_end, rounds = next(((due, id), rounds) for key, due, id, rounds in rows if key is None)
+        keyless = [(entry.due, entry.id) for entry in found if entry.key == ""]
+        positions[band, skips[band]] = min(keyless, default=band_end)
         chosen[band] = by_key([*entries, *found], last[band], int(rounds))
     return chosen
 
@@ -227,6 +254,7 @@ def _skipping_call(
 
 
 def _partition_turns(partitions: Iterable[Partition], send: Send) -> dict[Partition, dict[str, str]]:
+    """Return for each partition the fairness key that had the last turn in each band, by the band's label."""
     calls: dict[Partition, Call] = {each: ("partition_turns", {"name": each.limit, "key": each.key}) for each in partitions}
     results = send(list(calls.values())) if calls else []
     return {each: msgspec.json.decode(turns or "{}") for each, [[turns]] in zip(calls, results, strict=True)}

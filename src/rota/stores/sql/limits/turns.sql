@@ -1,23 +1,31 @@
 -- The queries for taking turns between fairness keys; see limits/turns.py.
 
--- fragment: band_state
-'queued' and worker is null
+-- fragment: has_band_state
+-- A band is the jobs of one queue and priority that are queued, or that one partition holds.
+state = 'queued' and worker is null
 
--- fragment: band_state_among_held
-'held' and held_limit = :name and held_key = :key
+-- fragment: has_band_state_among_held
+state = 'held' and held_limit = :name and held_key = :key
+
+-- fragment: has_band_state_unindexed
+-- The same, in a form that no index by state can serve.
+state || '' = 'queued' and worker is null
+
+-- fragment: has_band_state_unindexed_among_held
+state || '' = 'held' and held_limit = :name and held_key = :key
 
 -- fragment: in_band
 -- Whether a job waits in the band.
-state = {band_state} and queue = :queue and priority = :priority
+{has_band_state} and queue = :queue and priority = :priority
 
 -- fragment: in_band_with_key
 -- The same for a job with a key, in a form that only the indexes by key can serve.
-state || '' = {band_state} and queue = :queue and priority = :priority and fair is not null
+{has_band_state_unindexed} and queue = :queue and priority = :priority and fair is not null
 
--- fragment: first_key
--- `since` and `since_id` are the position of the band's first job. On Postgres, they spare the table a visit for each dead entry
--- before it.
-select fair from rota_jobs where {in_band_with_key} and (due, id) >= (:since, :since_id) and {is_not_skipped}
+-- fragment: may_take_turn
+-- Whether a job gives its key a turn. `since` and `since_id` are the position of the band's first job. On Postgres, they spare
+-- the table a visit for each dead entry before it.
+{in_band_with_key} and (due, id) >= (:since, :since_id) and {is_not_skipped}
 
 -- fragment: in_key_span
 -- Whether a job is one to take for a row of `keys`.
@@ -27,20 +35,22 @@ select fair from rota_jobs where {in_band_with_key} and (due, id) >= (:since, :s
 -- Defines `keys`, the first `many` fairness keys after `after`, wrapping around, and `rounds`, in which they could supply `many`
 -- jobs. The keys are found with a skip scan of the index.
 with recursive later (name, number) as (
-    select ({first_key} and fair > :after order by fair limit 1), 1
+    select (select fair from rota_jobs where {may_take_turn} and fair > :after order by fair limit 1), 1
     union all
-    select ({first_key} and fair > later.name order by fair limit 1), number + 1
+    select (select fair from rota_jobs where {may_take_turn} and fair > later.name order by fair limit 1), number + 1
     from later
     where name is not null and number < :many
 ), earlier (name, number) as (
-    select ({first_key} and fair <= :after order by fair limit 1), found + 1
+    select (select fair from rota_jobs where {may_take_turn} and fair <= :after order by fair limit 1), found + 1
     from (select count(name) as found from later) as counted
     where found < :many
     union all
-    select ({first_key} and fair > earlier.name and fair <= :after order by fair limit 1), number + 1
+    select (select fair from rota_jobs where {may_take_turn} and fair > earlier.name and fair <= :after order by fair limit 1),
+           number + 1
     from earlier
     where name is not null and number < :many
 ), keys (name, since, since_id, last_due) as (
+    -- The largest bigint: these keys have no last due time.
     select name, :since, :since_id, 9223372036854775807
     from (select name from later union all select name from earlier) as either
     where name is not null
@@ -51,6 +61,7 @@ with recursive later (name, number) as (
 with keys (name, since, since_id, last_due) as materialized ({span_entries}), rounds (number) as ({rounds})
 
 -- fragment: rounds
+-- `many` divided by the number of keys, rounded up.
 select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
 
 -- fragment: first_without_key
@@ -62,6 +73,7 @@ order by due, id
 limit (select number from rounds)
 
 -- fragment: band_end
+-- The row without a key in the result of `next_in_turn`.
 select cast(null as text), due, id, cast((select number from rounds) as text)
 from ({last_in_band}) as newest
 

@@ -67,6 +67,19 @@ class PartitionState(Struct, frozen=True):
         return now + _ADOPTED_RECHECK_INTERVAL if at is None and self.adopted else at
 
 
+class PartitionUpdate(Struct, frozen=True, array_like=True, kw_only=True):
+    """An entry of the query `update_partitions`, which reads the fields in this order."""
+
+    name: str
+    key: str
+    started_at: Micros | None = None
+    keep_until: Micros | None = None
+    opens_at: Micros | None
+    recheck_at: Micros | None
+    used: float | None = None
+    wanted: int | None
+
+
 class LockedPartitions(Struct, frozen=True):
     """Locked partitions, and the time after the locks were taken."""
 
@@ -127,17 +140,19 @@ def usage_call(thresholds: Mapping[Partition, int], now: Micros | None) -> Call:
 
 def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     """Parse the rows of `usage_call`."""
-    states = {
-        Partition(name, key): PartitionState(
-            Usage(taken if running is None else running, started_at, closed_until, used, wanted, own and _key_size(own)),
-            opens_at,
-            recheck_at,
-            bool(adopted),
-        )
-        for name, key, started_at, closed_until, opens_at, recheck_at, taken, running, _, _, adopted, used, wanted, own in rows
-    }
-    stale_permits = [row[8] for row in rows if row[8] is not None and row[8] != "[]"]
-    return LockedPartitions(states, stale_permits, max((row[9] for row in rows), default=0))
+    states = {}
+    stale_permits = []
+    times = []
+    for row in rows:
+        name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, used, wanted, size = row
+        if running is None:  # the running jobs were not counted, so every permit stands for one
+            running = taken
+        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size))
+        states[Partition(name, key)] = PartitionState(usage, opens_at, recheck_at, bool(adopted))
+        if stale is not None and stale != "[]":
+            stale_permits.append(stale)
+        times.append(now)
+    return LockedPartitions(states, stale_permits, max(times, default=0))
 
 
 def partitions_json(partitions: Iterable[Partition]) -> str:

@@ -46,7 +46,9 @@ class _Abandoned(NamedTuple):
     envelope: Envelope
     arrival: Micros
     outcome: str
+    """How its job ended."""
     is_stored: bool
+    """Whether its job still exists."""
 
     @property
     def key(self) -> KeyName:
@@ -54,7 +56,10 @@ class _Abandoned(NamedTuple):
 
     @property
     def moves(self) -> bool:
-        """The message that started a job stays, or a task that never reads it would run forever."""
+        """Whether it goes to the key's next job.
+
+        The message that started a job stays, or a task that never reads it would run forever.
+        """
         return self.outcome == State.SUCCEEDED and self.envelope.job.id != self.job
 
     @property
@@ -64,21 +69,25 @@ class _Abandoned(NamedTuple):
 
 def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None, *, may_lock: bool) -> Steps[Delivery]:
     """`ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.inbox.post_steps`."""
-    new, id_key = envelope.job, envelope.id_key
+    new = envelope.job
+    id_key = envelope.id_key
     yield from require_steps(ENVELOPES)
     yield from _lock_steps((new.task, new.key or ""))
-    if id_key is not None and (yield from lasting.reserve_steps({(NO_TASK, id_key): new}, now)):
-        return Delivery(Posted.DUPLICATE)
+    if id_key is not None:
+        id_holders = yield from lasting.reserve_steps({(NO_TASK, id_key): new}, now)
+        if id_holders:
+            return Delivery(Posted.DUPLICATE)
     # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
     holder = yield from _holder(envelope)
-    earlier = [each for each in _abandoned((yield "abandoned_envelopes", _ALL)) if each.key == (new.task, new.key)]
+    rows = yield "abandoned_envelopes", _ALL
+    earlier = [each for each in _abandoned(rows) if each.key == (new.task, new.key)]
     if any(each.outcome == State.SUCCEEDED for each in earlier):
         # The holder may have had them and just ended, and would refuse them as duplicates.
         holder = None
     holder = yield from _move_steps(earlier, holder, now, may_lock)
     delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
     if id_key is not None and delivery.posted is Posted.ADDED:
-        entry = (NO_TASK, id_key, new.id, None, None, None, None, None if id_for == NEVER else id_for)
+        entry = lasting.KeyEntry(NO_TASK, id_key, new.id, span=None if id_for == NEVER else id_for)
         yield "confirm_keys", {"entries": as_json([entry]), "now": now}
     return delivery
 
@@ -119,22 +128,33 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
     undelivered = []
     for each in run_steps(run, _all_of(heads)):
         envelope = each.envelope
-        if not each.moves and run("keep_envelope" if each.is_stored else "delete_message", each.address):
-            undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, not each.is_stored))
-            if envelope.id_key is not None and not each.is_stored:
-                run("delete_key", {"task": NO_TASK, "key": envelope.id_key, "job_id": envelope.job.id})
+        if each.moves:
+            continue
+        was_pending = run("keep_envelope" if each.is_stored else "delete_message", each.address)
+        if not was_pending:
+            continue
+        undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, not each.is_stored))
+        if envelope.id_key is not None and not each.is_stored:
+            run("delete_key", {"task": NO_TASK, "key": envelope.id_key, "job_id": envelope.job.id})
     return undelivered
 
 
 def _lock_steps(key: KeyName) -> Steps[None]:
-    """Without this, another could start a job with earlier messages, which ends and leaves them behind a later one."""
+    """Lock a key until the transaction ends, by inserting a row and deleting it again.
+
+    Otherwise another transaction could start a job with earlier messages, which ends and leaves them behind a later one.
+    """
     name = "lock " + sha256(as_json(key).encode(errors="surrogatepass")).hexdigest()
     yield "lock_key", {"name": name}
     yield "delete_kept", {"names": [name]}
 
 
 def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
-    return _abandoned((yield "abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in heads})})) if heads else []
+    """Return all abandoned envelopes of the jobs that have these."""
+    if not heads:
+        return []
+    rows = yield "abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in heads})}
+    return _abandoned(rows)
 
 
 def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
@@ -148,10 +168,15 @@ def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | N
             yield from _move_all_steps(heads, inserted.id, now)
             return inserted.id
         holder = inserted.id
-    for each in (yield from _all_of(heads)):
-        if each.moves and (yield "delete_message", each.address):
-            yield "delete_message", each.address | {"name": each.envelope.inbox}
-            holder = (yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)).job or holder
+    abandoned = yield from _all_of(heads)
+    for each in abandoned:
+        if not each.moves:
+            continue
+        claimed = yield "delete_message", each.address
+        if claimed:
+            yield "delete_message", each.address | {"name": each.envelope.inbox}  # the message in the envelope
+            delivery = yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)
+            holder = delivery.job or holder
     return holder
 
 
@@ -167,7 +192,9 @@ def _move_all_steps(heads: Sequence[_Abandoned], successor: str, now: Micros | N
 
 
 def _holder(envelope: Envelope) -> Steps[str | None]:
-    return next((id for (id,) in (yield "holder", {"task": envelope.job.task, "key": envelope.job.key})), None)
+    """Return the id of the unfinished job that has the envelope's key."""
+    found = yield "holder", {"task": envelope.job.task, "key": envelope.job.key}
+    return found[0][0] if found else None
 
 
 def _deliver(envelope: Envelope, holder: str | None, max_size: int, now: Micros | None, may_lock: bool) -> Steps[Delivery]:

@@ -12,6 +12,7 @@ from rota.rules.messages import MESSAGE_SIZE, envelope_name, message_refused, po
 from rota.rules.steps.names import split_name
 from rota.stores.base.dialect import Steps
 from rota.stores.sql.database import Run
+from rota.stores.sql.messages.signals import try_lock_steps
 from rota.stores.sql.rows import as_json
 from rota.stores.sql.steps.save import refusal
 
@@ -21,7 +22,8 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps
     job = message.job
     if message.posted is not None and (yield "has_signal", {"job_id": job, "name": message.posted}):
         return Posted.DUPLICATE
-    state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+    found = yield "job_state", {"ids": [job]}
+    state = State(found[0][0]) if found else None
     if state is None or state.final:
         raise message_refused(job, state)
     return (yield from append_steps(message, None, now, may_lock=may_lock))
@@ -29,7 +31,9 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps
 
 def append_steps(message: Message, envelope: Envelope | None, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
     """Store a message to a job that was unfinished a moment ago. Its id and its envelope get its arrival."""
-    job, inbox, envelopes = message.job, {"job_id": message.job, "name": message.inbox}, envelope_name(message.inbox)
+    job = message.job
+    inbox = {"job_id": job, "name": message.inbox}
+    envelopes = envelope_name(message.inbox)
     yield "lock_inbox", {"job_id": job, "name": posted_name(split_name(message.inbox)[0], "")}
     posted = {"job_id": job, "name": message.posted}
     if message.posted is not None and (yield "has_signal", posted):
@@ -39,11 +43,12 @@ def append_steps(message: Message, envelope: Envelope | None, now: Micros | None
         return Posted.FULL
     [(number, arrival)] = yield "insert_message", inbox | {"mark": envelopes, "result": message.value, "now": now}
     if message.posted is not None:
-        yield "keep_signal", posted | {"result": envelope and as_json((envelope.id_key, envelope.job.id))}
+        lasting_key = None if envelope is None else as_json((envelope.id_key, envelope.job.id))
+        yield "keep_signal", posted | {"result": lasting_key}
         yield "set_arrival", posted | {"until": arrival}
     if envelope is not None:
         yield "insert_envelope", inbox | {"name": envelopes, "number": number, "result": as_json(envelope), "until": arrival}
-    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job], "shielded": False})):
+    if may_lock and (yield from try_lock_steps(job)):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_message", inbox | {"number": number, "mark": envelopes}
     yield "notify_enqueued", {}

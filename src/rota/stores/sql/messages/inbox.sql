@@ -59,12 +59,15 @@ update rota_links set stage = 'abandoned', outcome = {ended_state}
 where job in :ids and name like '%' || :name and stage <> 'abandoned'
 
 -- fragment: ended_state
+-- The final state of a link's job. One that is no longer stored counts as succeeded.
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
 -- The first abandoned envelope of each inbox of all jobs. Only the primary key can serve the subquery, which therefore stops
 -- at once. A join with the grouped envelopes may be planned as a loop over all of them.
-{select_abandoned}
+select {abandoned_columns}
+from rota_links
+where {is_abandoned_envelope}
   and n + 0 = (
       select n from rota_links as e
       where e.job = rota_links.job and e.name = rota_links.name and e.stage || '' in ('new', 'ended', 'abandoned')
@@ -74,16 +77,18 @@ coalesce((select state from rota_history where id = rota_links.job), 'succeeded'
 
 -- name: abandoned_envelopes_of
 -- The abandoned envelopes of these jobs.
-{select_abandoned} and job in :ids
+select {abandoned_columns} from rota_links where {is_abandoned_envelope} and job in :ids
 
--- fragment: select_abandoned
--- The pending envelopes of the jobs that have ended, each with how its job ended and whether that is still stored.
-select cast(job as text), name || '', n + 0, result || '', arrival + 0,
-       case when stage = 'abandoned' then outcome || '' else {ended_state} end,
-       coalesce((select 1 from rota_history where id = rota_links.job), (select 1 from rota_jobs where id = rota_links.job), 0)
-from rota_links
-where stage in ('new', 'ended', 'abandoned') and name like '%' || :name
-  and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
+-- fragment: abandoned_columns
+-- An envelope, with how its job ended and whether that job is still stored.
+cast(job as text), name || '', n + 0, result || '', arrival + 0,
+case when stage = 'abandoned' then outcome || '' else {ended_state} end,
+coalesce((select 1 from rota_history where id = rota_links.job), (select 1 from rota_jobs where id = rota_links.job), 0)
+
+-- fragment: is_abandoned_envelope
+-- Whether a link is a pending envelope of a job that has ended.
+stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
 
 -- name: move_envelopes
 -- Give all abandoned envelopes of a job to a new one. Their numbers and arrivals stay.
@@ -131,6 +136,7 @@ select {link_columns} from rota_links where job = :job_id and name like '%' || :
 limit :limit
 
 -- fragment: continues
+-- Whether the job may continue as new: this claim is current, and it is not being cancelled.
 (select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
 
 -- name: continue_job

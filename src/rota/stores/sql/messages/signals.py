@@ -25,20 +25,32 @@ else:
 
 def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
     """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
-    while not (yield "insert_signal", {"ids": [job], "job_id": job, "name": name, "result": value, "now": now}):
-        state = next((State(state) for (state,) in (yield "job_state", {"ids": [job]})), None)
+    while True:
+        inserted = yield "insert_signal", {"ids": [job], "job_id": job, "name": name, "result": value, "now": now}
+        if inserted:
+            break
+        # The job is not unfinished, or has the signal already. If it has been retried meanwhile, the insert is repeated.
+        found = yield "job_state", {"ids": [job]}
+        state = State(found[0][0]) if found else None
         if keep and state in KEEPS_SIGNALS:
-            if any(State(locked) in KEEPS_SIGNALS for _, locked in (yield "lock_finished", {"ids": [job]})):
+            locked = yield "lock_finished", {"ids": [job]}
+            if any(State(locked_state) in KEEPS_SIGNALS for _, locked_state in locked):
                 return (yield from _keep_steps(job, name, value, now))
         elif state is None or state.final:
             raise signal_refused(job, state)
-        elif (yield "has_signal", {"job_id": job, "name": name}):  # otherwise the job has just been retried
+        elif (yield "has_signal", {"job_id": job, "name": name}):
             return False
-    if may_lock and any(locked for _, _, locked in (yield "lock_linked", {"ids": [job], "shielded": False})):
+    if may_lock and (yield from try_lock_steps(job)):
         yield "wake", {"ids": [job], "name": None, "now": now}
         yield "count_signal", {"job_id": job, "name": name}
     yield "notify_enqueued", {}
     return True
+
+
+def try_lock_steps(job: str) -> Steps[bool]:
+    """Lock an unfinished job, unless another transaction has locked it. Return whether this one has the lock."""
+    found = yield "lock_linked", {"ids": [job], "shielded": False}
+    return any(is_locked for _, _, is_locked in found)
 
 
 def early_bytes_steps(job: str, name: str) -> Steps[int | None]:
@@ -76,6 +88,7 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
     """`ExtendedStore.signal_waits`."""
+    # The query builds the names of cancel marks itself, from the text before and after the name of the wait.
     seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
     params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
     rows = yield "signal_waits", params

@@ -72,13 +72,15 @@ set state = case when {is_listening} then 'queued' else state end,
     woken = case when worker is not null then true end,
     waits = coalesce(waits, 0)
 where id in :ids
-  and (:name is null
-       or ((worker is not null or {is_listening})
-           and (waits = 0
-                or (select n from rota_links
-                    where job = rota_jobs.id and name = :name and parent is not null and stage <> 'counted'
-                    order by n desc limit 1) is null)))
+  and (:name is null or ((worker is not null or {is_listening}) and {gather_has_finished}))
 returning id, worker is null and listening and state = 'queued'
+
+-- fragment: gather_has_finished
+-- Whether a job has counted all its links to the children of the gather `name`.
+(waits = 0
+ or (select n from rota_links
+     where job = rota_jobs.id and name = :name and parent is not null and stage <> 'counted'
+     order by n desc limit 1) is null)
 
 -- fragment: is_listening
 (listening and state || '' = 'scheduled' and worker is null)
@@ -97,14 +99,12 @@ name like '%' || :stream
 delete from rota_links as l
 where job in :ids and (name like '%' || :signal or name like '%' || :gather)
   and (select true from rota_links where job = l.job and name = l.name and n = 1 and outcome = 'succeeded') is null
-  and (
-      select true
-      from rota_links
-      where job = l.job and n = 0
-        and name = substr(l.name, 1, length(l.name) - length(case when l.name like '%' || :signal then :signal else :gather end))
-                   || :name
-  ) is null
+  and (select true from rota_links where job = l.job and n = 0 and name = {untagged_name} || :name) is null
 returning job, name
+
+-- fragment: untagged_name
+-- The name of the wait `l` without its tag, which is `:signal` or `:gather`.
+substr(l.name, 1, length(l.name) - length(case when l.name like '%' || :signal then :signal else :gather end))
 
 -- name: delete_rejections
 -- Delete the marks on the signals that these jobs rejected, and return them.
@@ -128,10 +128,12 @@ with j as materialized (select id, task, queue, due, created_at from rota_jobs w
 name like '%' || :signal and n = 0
 
 -- fragment: cancel_mark
+-- The name of a cancel mark of the wait `l`, without the number at its end.
 (:seen || l.name || :separator)
 
 -- fragment: longest_waits
--- A wait with an odd number of marks is cancelled.
+-- The waits of the jobs `j` that have no signal and are not cancelled. A wait with an odd number of marks is cancelled. The
+-- marks are counted only if there are at least two.
 select j.id, j.task, j.queue, l.name, l.result,
        coalesce((select ended_at from rota_attempts where job = j.id order by claim desc limit 1), j.created_at) as since,
        case when j.due < :never then j.due end

@@ -12,6 +12,7 @@
 select name, false from ({queued_queues}) as queued
 union all
 select queue, true from (
+    -- A skip scan: each step finds the next queue in which a partition holds jobs.
     with recursive hop (name, key, queue) as (
         select name, key,
                (select queue from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key order by queue limit 1)

@@ -18,15 +18,16 @@ class SqlQueues(SqlFeature):
 
     def resume(self, queue: str, now: Micros | None = None) -> bool:
         ended, _ = self._database.send([("resume", {"queue": queue, "now": now}), ("notify", {})])
-        return any(row[0] for row in ended)
+        return any(was_paused for (was_paused,) in ended)
 
     def paused(self, now: Micros | None = None) -> Paused:
         found = self._database.read("paused", {"now": now})
         remaining = [until - current_time for _, until, current_time in found if until is not None]
-        return Paused(frozenset(row[0] for row in found), min(remaining, default=None))
+        return Paused(frozenset(name for name, _, _ in found), min(remaining, default=None))
 
     def pauses(self) -> list[PauseRow]:
-        return [PauseRow(*row) for row in sorted(self._database.read("pauses", {}), key=itemgetter(0))]  # in any collation
+        by_name = sorted(self._database.read("pauses", {}), key=itemgetter(0))  # the database's collation may differ
+        return [PauseRow(*row) for row in by_name]
 
     def queues(self) -> list[str]:
         return [name for (name,) in self._database.read("queues", {})]

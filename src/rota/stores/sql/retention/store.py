@@ -31,7 +31,8 @@ class SqlRetention(SqlFeature):
     """Where the next search for unused kept outcomes begins."""
 
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
-        deleted, left = dict.fromkeys(ages, 0), limit
+        deleted = dict.fromkeys(ages, 0)
+        left = limit
         for state, age in ages.items():
             if left > 0:
                 deleted[state] = self._prune_state(state, age, left, now)
@@ -39,13 +40,19 @@ class SqlRetention(SqlFeature):
         if any(deleted.values()):  # frees the ids of their unread messages
             self._after_change(now)
         self._prune_kept_outcomes()
+        self._prune_partitions(limit, now)
+        self._run_due_maintenance(now)
+        return deleted
+
+    def _prune_partitions(self, limit: int, now: Micros | None) -> None:
         for _ in range(_MAX_PRUNE_BATCHES):
             if not self._database.read("idle_partitions", {"limit": 1, "now": now}):
                 break
             self._database.send([("prune_partitions", {"limit": _PARTITIONS_PER_JOB * limit, "now": now})], durable=False)
-        [(recheck_too_late, schedules_expired, keys_expired, index_unneeded, held_index_unneeded)] = self._database.read(
-            "maintenance_due", {"now": now}
-        )
+
+    def _run_due_maintenance(self, now: Micros | None) -> None:
+        [due] = self._database.read("maintenance_due", {"now": now})
+        recheck_too_late, schedules_expired, keys_expired, index_unneeded, held_index_unneeded = due
         if index_unneeded:
             self._database.send([("drop_task_index", {})], durable=False)
         if held_index_unneeded:
@@ -56,12 +63,18 @@ class SqlRetention(SqlFeature):
             self._database.send([("prune_schedules", {"now": now})], durable=False)
         if recheck_too_late:
             self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
-        return deleted
 
     def _prune_state(self, state: State, age: Micros, limit: int, now: Micros | None) -> int:
-        """Delete up to `limit` jobs. After a full batch, start where it ended: an old snapshot keeps its index entries."""
-        database, deleted = self._database, 0
-        for since in dict.fromkeys([self._pruned_until.pop(state, -NEVER), -NEVER]):
+        """Delete up to `limit` jobs in one final state.
+
+        After a full batch, the next call first searches from where that ended, because an old snapshot keeps the index entries
+        of the deleted jobs. It searches from the beginning only if that finds too few.
+        """
+        database = self._database
+        deleted = 0
+        resume_at = self._pruned_until.pop(state, -NEVER)
+        starts = [-NEVER] if resume_at == -NEVER else [resume_at, -NEVER]
+        for since in starts:
             params = {"state": state.value, "age": age, "since": since, "now": now, "limit": limit - deleted}
             if database.reads_before_locking and not database.read("prunable_ids", params | {"limit": 1}):
                 continue
@@ -95,12 +108,16 @@ class SqlRetention(SqlFeature):
             if not examined:
                 break
             params = terms | {"since": since, "until": until, "limit": limit - total}
-            if (found := database.read("count_in_window", params)[0][0]) and not dry_run:
+            [[found]] = database.read("count_in_window", params)
+            if found and not dry_run:
                 prune = partial(transitions.prune, params=params, query="prunable_in_window")
                 times = database.transaction(prune, index_scans=True)
                 if len(times) < found:  # the limit is reached, or another process is deleting the rest
-                    return total + len(times), max(times) if total + len(times) == limit else since
-            total, since = total + found, until + 1
+                    total += len(times)
+                    resume_at = max(times) if total == limit else since
+                    return total, resume_at
+            total += found
+            since = until + 1
             if examined < _WINDOW or (out_of_time and out_of_time()):
                 break
         if total and not dry_run:

@@ -29,32 +29,43 @@ from rota.stores.sql.rows import as_json
 class SqlSchedules(SqlFeature):
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         found = self._database.read("schedules", {"now": now})
-        return found[0][0], [ScheduleRow(*fields) for _, *fields in sorted(found, key=tuple) if fields[0] is not None]
+        current_time = found[0][0]
+        ordered = sorted(found, key=tuple)
+        return current_time, [ScheduleRow(task, *fields) for _, task, *fields in ordered if task is not None]
 
     def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
-        return [bool(done) for done in self._database.send([_swap(*change) for change in changes])] if changes else []
+        if not changes:
+            return []
+        results = self._database.send([_swap(before, after) for before, after in changes])
+        return [bool(swapped) for swapped in results]
 
     def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
-        return self._database.transaction(lambda run: add(run, [job], now)[0] if run(*_swap(before, after)) else None)
+        def write(run: Run) -> Inserted | None:
+            if not run(*_swap(before, after)):
+                return None
+            return add(run, [job], now)[0]
+
+        return self._database.transaction(write)
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         return self._database.transaction(lambda run: run_steps(run, change_steps(key, change, now)), index_scans=True)
 
     def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
-        return [
-            (task, name)
-            for task, name in self._database.read("schedule_keys", {"task": after[0], "name": after[1], "limit": limit})
-        ]
+        after_task, after_name = after
+        found = self._database.read("schedule_keys", {"task": after_task, "name": after_name, "limit": limit})
+        return [(task, name) for task, name in found]
 
     def stored_schedules(self, keys: Sequence[ScheduleKey]) -> list[StoredSchedule]:
-        return (
-            decode_all(text for (text,) in self._database.read("stored_schedules", {"entries": as_json(keys)})) if keys else []
-        )
+        if not keys:
+            return []
+        found = self._database.read("stored_schedules", {"entries": as_json(keys)})
+        return decode_all(text for (text,) in found)
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
         found = self._database.read("due_schedules", {"limit": limit, "many": skip, "now": now})
         schedules = decode_all(text for *_, text in found if text is not None)
-        return DueSchedules(found[0][0], sorted(schedules, key=lambda each: each.state.next_at), found[0][1])
+        current_time, next_run, _ = found[0]
+        return DueSchedules(current_time, sorted(schedules, key=lambda each: each.state.next_at), next_run)
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
         advanced = [(run, revised(replace(run.before, state=run.after))) for run in runs]
@@ -64,7 +75,8 @@ class SqlSchedules(SqlFeature):
             swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
             done = [run for run, new in advanced if new.revision in swapped]
             jobs = sorted((run.job for run in done if run.job is not None), key=key_order)
-            inserted = dict(zip((job.id for job in jobs), add(query, jobs, now) if jobs else (), strict=True))
+            results = add(query, jobs, now) if jobs else []
+            inserted = dict(zip((job.id for job in jobs), results, strict=True))
             return {run.before.key: None if run.job is None else inserted[run.job.id] for run in done}
 
         return self._database.transaction(write, index_scans=True)
@@ -88,11 +100,14 @@ class SqlSchedules(SqlFeature):
 
 def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Steps[bool]:
     """The steps of `change_schedule`, to run on any connection. No worker can enqueue a run until their transaction ends."""
-    named = {"task": key[0], "name": key[1]}
+    task, name = key
+    named = {"task": task, "name": name}
     while True:
         texts = [text for (text,) in (yield "lock_stored_schedule", named)]
         [[at, *fields]] = yield "declared_schedule", named | {"now": now}
-        before = ScheduleRecords(None if fields[0] is None else ScheduleRow(*fields), next(iter(decode_all(texts)), None))
+        declared = None if fields[0] is None else ScheduleRow(*fields)  # the fields are null if there is none
+        stored = next(iter(decode_all(texts)), None)
+        before = ScheduleRecords(declared, stored)
         after = change(before, at)
         if after.declared != before.declared:
             if after.declared is None:

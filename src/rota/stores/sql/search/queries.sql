@@ -103,7 +103,7 @@ from (select queue, task, due from rota_history where {final_state} = :state ord
 group by queue, task
 
 -- fragment: job_text
--- What a search reads of the job `j`.
+-- The text in which a search looks: these values of the job `j`, joined by spaces. `joined` opens the call that ends here.
 {joined} id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
          case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end)
 
@@ -134,7 +134,9 @@ select {scan_summary} from ({scan_newest}) as step
 select {scan_summary} from ({scan_oldest}) as step
 
 -- fragment: scan_newest
--- Failed and cancelled jobs have indexes of their own, which are used unless succeeded jobs are wanted too.
+-- The union of four queries, each between `part` and `end_newest`, which put it in the form that the database can merge: the
+-- unfinished jobs, all finished jobs, the failed ones and the cancelled ones. The last two have indexes of their own, which are
+-- used unless succeeded jobs are wanted too.
 {part} id, {may_match} as matches
 from rota_jobs as j
 where :among_live and id < :before and (worker is null and state in :states or worker is not null and 'running' in :states)
@@ -210,11 +212,12 @@ limit :limit
 (claim > excused or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
 
 -- fragment: is_retrying
--- A failed attempt leaves a reason, which selects the index rota_jobs_begun.
+-- Whether the job `j` waits after a failed attempt. Such an attempt leaves a reason, which selects the index rota_jobs_begun.
 reason is not null and worker is null and {is_attempted}
 and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
 
 -- fragment: retrying_values
+-- The fields of `FailedJob` for the waiting job `j`.
 id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
 (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
 
@@ -250,6 +253,7 @@ from rota_attempts as a
 where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
 
 -- fragment: failure_values
+-- The fields of `FailedJob` for the failed job `h`.
 id, task, queue, finished_at, coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
 coalesce(substr(reason, 1, :number), '')
 

@@ -28,37 +28,52 @@ def scan(
     database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[tuple[str, bool]]:
     query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
-    params, step = _params(which, attempted), _FIRST_STEP
+    params = _params(which, attempted)
+    step = _FIRST_STEP
     while True:
         found = database.read(query, {**params, "before": before or first, "limit": step})
         yield from ((id, bool(matches)) for id, matches in found)
         if len(found) < step:
             return
-        before, step = found[-1][0], min(4 * step, _MAX_STEP)
+        before, _ = found[-1]
+        step = min(4 * step, _MAX_STEP)
 
 
 def scan_text(
     database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
     query, first = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
-    patterns = dict(zip_longest(_PATTERNS, map(_glob if database.kind == "sqlite" else _regex, text.patterns)))
-    patterns["loose"] = _like(text.patterns[0], ignores_case=database.kind == "sqlite")
-    params, step = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}, _FIRST_STEP
+    is_sqlite = database.kind == "sqlite"
+    translate = _glob if is_sqlite else _regex
+    patterns = dict(zip_longest(_PATTERNS, map(translate, text.patterns)))
+    patterns["loose"] = _like(text.patterns[0], ignores_case=is_sqlite)
+    params = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}
+    step = _FIRST_STEP
     while True:
         began = monotonic()
         [(examined, lowest, highest, ids)] = database.read(query, {**params, "before": before or first, "limit": step})
-        took, before = monotonic() - began, highest if oldest_first else lowest
+        took = monotonic() - began
+        before = highest if oldest_first else lowest
         if before is not None:
-            yield ScanStep(sorted(ids.split(","), reverse=not oldest_first) if ids else [], examined, before)
+            matches = ids.split(",") if ids else []
+            yield ScanStep(sorted(matches, reverse=not oldest_first), examined, before)
         if examined < step:
             return
-        step = min(4 * step, _MAX_TEXT_STEP) if took < _SLOW / 4 else max(step // 2, _FIRST_STEP) if took > _SLOW else step
+        if took < _SLOW / 4:
+            step = min(4 * step, _MAX_TEXT_STEP)
+        elif took > _SLOW:
+            step = max(step // 2, _FIRST_STEP)
 
 
 def scan_owned(database: Database, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
     params = {**_params(which, False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
-    while ids := [id for (id,) in database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})]:
-        yield ScanStep(ids, len(ids), before := ids[-1])
+    while True:
+        found = database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})
+        if not found:
+            return
+        ids = [id for (id,) in found]
+        before = ids[-1]
+        yield ScanStep(ids, len(ids), before)
 
 
 def scan_scheduled(database: Database, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
@@ -67,7 +82,7 @@ def scan_scheduled(database: Database, which: Filter, after: tuple[Micros, str] 
     while True:
         params = {"queue": which.queue, "task": which.task, "run_at": due, "before": id, "limit": step}
         found = database.read("scan_scheduled", params)
-        for due, id, matches in found:
+        for due, id, matches in found:  # the next step begins after the last `due` and `id`
             yield rows.number(due), id, bool(matches)
         if len(found) < step:
             return
@@ -88,15 +103,28 @@ def _params(which: Filter, attempted: bool) -> Params:
 
 
 def _like(pattern: TextPattern, *, ignores_case: bool) -> str:
-    """Any character may stand in a place that `like` cannot test."""
-    known = (each[0] if each.isascii() and (ignores_case or len(each) == 1) else "" for each in pattern)
-    return "%" + "".join("_" if not each else f"!{each}" if each in "%_!" else each for each in known) + "%"
+    """Return a `like` pattern that matches at least the same texts. It allows any character where `like` cannot test one."""
+    parts = []
+    for letters in pattern:
+        if not letters.isascii() or (len(letters) != 1 and not ignores_case):
+            parts.append("_")
+        elif letters[0] in "%_!":
+            parts.append("!" + letters[0])
+        else:
+            parts.append(letters[0])
+    return "%" + "".join(parts) + "%"
 
 
 def _glob(pattern: TextPattern) -> str:
-    return "*" + "".join(f"[{each}]" if len(each) > 1 or each in "*?[" else each for each in pattern) + "*"
+    """Return the pattern for SQLite's `glob`, in which brackets also escape a special character."""
+    parts = [f"[{letters}]" if len(letters) > 1 or letters in "*?[" else letters for letters in pattern]
+    return "*" + "".join(parts) + "*"
 
 
 def _regex(pattern: TextPattern) -> str:
-    """It is ASCII, so that a database of any encoding accepts it."""
-    return "".join("[" + "".join(f"\\U{ord(letter):08x}" for letter in each) + "]" for each in pattern)
+    """Return the regular expression for Postgres. It is ASCII, so that a database of any encoding accepts it."""
+    parts = []
+    for letters in pattern:
+        escaped = "".join(f"\\U{ord(letter):08x}" for letter in letters)
+        parts.append(f"[{escaped}]")
+    return "".join(parts)

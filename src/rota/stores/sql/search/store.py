@@ -56,14 +56,17 @@ class SqlSearch(SqlFeature):
         # A counter keeps its earliest due time when that job is pruned, so the oldest remaining jobs correct it.
         sampled: dict[tuple[str, str, str], Micros] = {}
         earliest: dict[str, Micros] = {}
-        for state in {row[2] for row in counters}:
+        for state in {state for _, _, state, _, _ in counters}:
             for queue, task, stored in database.read("earliest_finished", {"state": state, "limit": _OLDEST_SAMPLE}):
-                sampled[queue, task, state] = due = rows.number(stored)
-                earliest[state] = min(due, earliest[state]) if state in earliest else due
-        return [
-            Count(queue, task, State(state), jobs, max(due, sampled.get((queue, task, state)) or earliest.get(state) or due))
-            for queue, task, state, jobs, due in ((*row[:4], rows.number(row[4])) for row in counters)
-        ]
+                due = rows.number(stored)
+                sampled[queue, task, state] = due
+                earliest[state] = min(due, earliest.get(state, due))
+        counts = []
+        for queue, task, state, jobs, stored in counters:
+            counted_due = rows.number(stored)
+            sampled_due = sampled.get((queue, task, state)) or earliest.get(state) or counted_due
+            counts.append(Count(queue, task, State(state), jobs, max(counted_due, sampled_due)))
+        return counts
 
     def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
         return self.scan_from(which, before)

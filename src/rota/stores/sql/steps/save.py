@@ -21,7 +21,10 @@ def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[
     if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
         return False
     params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result}
-    params |= {"known_name": known[0].name if known else None, "known_n": known[0].n if known else 0}
+    if known:
+        params |= {"known_name": known[0].name, "known_n": known[0].n}
+    else:
+        params |= {"known_name": None, "known_n": 0}
     _, inserted, _ = send([("lock_claim", params), ("insert_claimed_step", params), ("mark_saved_step", params)])
     return bool(inserted)
 
@@ -40,6 +43,7 @@ def save_step(
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
+        # The step exists. With the same result, this call repeats the one that saved it.
         found = run_steps(run, _named_steps(job, 1, name, None))
         return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
     run_steps(run, mark_steps(worker, job, claim))
@@ -59,16 +63,20 @@ def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> S
     if not (yield "lock_claim", claim_params(worker, job, claim)):
         return Appended.LOST
     for query, page in pages(known):
-        if not has_page((yield from _named_steps(*query)), page):
+        stored = yield from _named_steps(*query)
+        if not has_page(stored, page):
             return Appended.DIVERGED
     return None
 
 
 def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Steps[list[Link]]:
+    """Return a page of a job's links with this name. Its version is stored in a column, but read like a link."""
     if name == VERSION_LINK:
-        return [version_link(job, version) for (version,) in (yield "job_version", {"ids": [job]}) if version is not None]
+        versions = yield "job_version", {"ids": [job]}
+        return [version_link(job, version) for (version,) in versions if version is not None]
     params = {"job_id": job, "name": name, "number": -1 if after is None else after[1], "limit": limit}
-    return list(map(link, (yield "named_links", params)))
+    found = yield "named_links", params
+    return list(map(link, found))
 
 
 def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
@@ -90,7 +98,7 @@ def replace_children(
     new = {n: children[n] for (n,) in missing if n in children}
     for chunk in chunked(list(new.values())):
         add(run, chunk, now)
-    run_steps(run, link_children(job, name, [child.id for child in new.values()], new))
+    run_steps(run, link_children(job, name, [child.id for child in new.values()], numbers=new.keys()))
     return True
 
 

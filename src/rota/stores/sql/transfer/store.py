@@ -20,7 +20,7 @@ from rota.stores.sql.dependencies.links import batches
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.messages import envelopes
-from rota.stores.sql.rows import as_json, insert_permits_call
+from rota.stores.sql.rows import as_dict, as_json, insert_permits_call
 from rota.stores.sql.steps.save import kept_outcome, link
 
 Read = Callable[[str, Params], list[Row]]
@@ -59,7 +59,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     Ids and sizes are read first, so that a batch of large jobs does not exhaust memory.
     """
     found = read("dump_ids", {"after": after or _MIN_ID, "limit": limit})
-    link_sizes = {row[0]: row[1] for row in read("link_sizes", {"ids": [id for id, _ in found]})}
+    link_sizes = as_dict(read("link_sizes", {"ids": [id for id, _ in found]}))
     ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
     if not ids:
         return []
@@ -69,15 +69,18 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
         attempts.setdefault(job, []).append(rows.attempt(fields))
     permits = _permits(read, [job.id for job, _ in jobs if job.state is State.RUNNING])
     links: dict[str, list[Link]] = {}
-    for row in read("dump_links", {"ids": ids}):
-        links.setdefault(row[0], []).append(link(row))
-    parents = parent_ids(each for own in links.values() for each in own)
-    kept = {row[0]: kept_outcome(row) for row in read("kept_outcomes", {"ids": parents})} if parents else {}
-    tickets = {row[0]: row[1] for row in read("dump_tickets", {"ids": ids})}
+    for each in map(link, read("dump_links", {"ids": ids})):
+        links.setdefault(each.job, []).append(each)
+    kept = {}
+    if parents := parent_ids(each for own in links.values() for each in own):
+        outcomes = map(kept_outcome, read("kept_outcomes", {"ids": parents}))
+        kept = {outcome.id: outcome for outcome in outcomes}
+    tickets = as_dict(read("dump_tickets", {"ids": ids}))
     starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
     logs: dict[str, list[LogRow]] = {}
     for row in read("logs", {"ids": ids}):
-        logs.setdefault(row[0], []).append(LogRow(*row))
+        log = LogRow(*row)
+        logs.setdefault(log.job, []).append(log)
     exported_jobs = [
         ExportedJob(
             job,
@@ -97,7 +100,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
 
 def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     """Insert the jobs that the store does not have yet, inside a transaction, and return how many."""
-    known = {row[0] for row in run("existing_ids", {"ids": [exported.job.id for exported in jobs]})}
+    known = {id for (id,) in run("existing_ids", {"ids": [exported.job.id for exported in jobs]})}
     new = {exported.job.id: exported for exported in jobs if exported.job.id not in known}
     unfinished = [exported for exported in new.values() if exported.job.state not in FINAL]
     finished = [exported for exported in new.values() if exported.job.state in FINAL]
@@ -115,15 +118,21 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     for start in (exported.start for exported in unfinished if exported.start is not None):
         run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
-        for batch in batches([entry for exported in linked for entry in _links(exported)]):
-            run("load_links", {"entries": as_json(batch)})
-        for kept in {each.id: each for exported in linked for each in exported.kept}.values():
-            fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
-            run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
-        run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
-        if any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links):
-            run_steps(run, require_steps(ENVELOPES))
+        _load_links(run, linked)
     return len(new)
+
+
+def _load_links(run: Run, linked: Sequence[ExportedJob]) -> None:
+    """Import the links of these jobs, and the kept outcomes of their parents."""
+    for batch in batches([entry for exported in linked for entry in _links(exported)]):
+        run("load_links", {"entries": as_json(batch)})
+    outcomes = {kept.id: kept for exported in linked for kept in exported.kept}
+    for kept in outcomes.values():
+        fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
+        run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
+    run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
+    if any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links):
+        run_steps(run, require_steps(ENVELOPES))
 
 
 def dump_partitions(read: Read, after: LimitState | None, limit: int) -> list[LimitState]:
@@ -171,9 +180,12 @@ def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
     for position, each in enumerate(exported.links, 1):
         if each.outcome is not None:
             stage = "ended" if (each.name, each.n) in ended else "counted"
+        elif each.name and exported.job.state is State.CANCELLED:  # the child of a cancelled job's step
+            stage = "abandoned"
         else:
-            stage = "abandoned" if each.name and exported.job.state is State.CANCELLED else "new"
-        yield (*astuple(each), stage, position if each.parent is None and not each.n else None)
+            stage = "new"
+        is_step = each.parent is None and not each.n
+        yield (*astuple(each), stage, position if is_step else None)
 
 
 def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:

@@ -1,4 +1,7 @@
 -- The queries for workers and their leases.
+--
+-- A worker that is too old for the store is renamed to 'outdated:' and its id. So `substr(id, 1, 9)` is that prefix, and
+-- `substr(id, 10)` is the id that its jobs have.
 
 -- name: suspend_outdated
 -- Rename the workers that do not support this version, so that their claims find no registration. The rows keep their leases.

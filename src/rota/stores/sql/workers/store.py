@@ -55,12 +55,13 @@ class SqlWorkers(SqlFeature):
         migrate.check(needs[0][0], self._database.kind)
         if not renewed:
             return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
-        found = {job: (claim, cancelling) for job, claim, cancelling in results[-1]} if running else {}
-        ours = [report for report in running if report.id in found and found[report.id][0] == report.claim]
+        claims = results[-1] if running else []  # the rows of `running_claims`
+        is_cancelling = {(job, claim): cancelling for job, claim, cancelling in claims}
+        ours = [report for report in running if (report.id, report.claim) in is_cancelling]
         return HeartbeatResult(
             alive=True,
             lost=frozenset(report.id for report in running) - {report.id for report in ours},
-            cancelled=frozenset(report.id for report in ours if found[report.id][1]),
+            cancelled=frozenset(report.id for report in ours if is_cancelling[report.id, report.claim]),
             request=renewed[0][0],
         )
 
@@ -72,7 +73,7 @@ class SqlWorkers(SqlFeature):
 
     def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
         [asked] = self._database.send([("ask_workers", {"workers": list(workers), "worker_request": str(request)})])
-        return [row[0] for row in asked]
+        return [id for (id,) in asked]
 
     def set_quiet(self, worker: str, quiet: bool) -> None:
         self._database.send([("set_quiet", {"worker": worker, "quiet": quiet})], durable=False)
