@@ -88,7 +88,8 @@ class PostgresChannel:
 
     def poll(self) -> list[list[Row]] | None:
         with self._pool.errors:
-            if (results := self._pipeline.poll()) is None and not self._pipeline.idle:
+            results = self._pipeline.poll()
+            if results is None and not self._pipeline.idle:
                 self._pipeline.check_deadline()
             return results
 
@@ -105,7 +106,8 @@ class PostgresChannel:
                 wakeup.wait(min(timeout, self._check_deadline()), pipeline.socket)
                 pipeline.read(readable=not pipeline.quiet)
                 self._update_standby()
-            notified, pipeline.notified = pipeline.notified, False
+            notified = pipeline.notified
+            pipeline.notified = False
             if notified and encoded:
                 pipeline.send_encoded(encoded)
             return notified
@@ -160,7 +162,8 @@ class PostgresChannel:
         elif monotonic() >= self._standby_until:
             self._run("listen", *self._standby_channels)
             self._standby_until = None
-            pipeline.notified, pipeline.other_notified = True, False
+            pipeline.notified = True
+            pipeline.other_notified = False
 
     def _run(self, command: str, *channels: str) -> None:
         """Run LISTEN or UNLISTEN. psycopg's own `execute` would consume the notifications that arrive meanwhile."""

@@ -59,7 +59,9 @@ class Login(Struct, frozen=True):
     def for_other_url(self) -> Login:
         """Return the login without the framework's address and credentials, which would override that URL."""
         parameters = self.parameters
-        return self if parameters is None else Login(self.password, lambda: {"assume_role": parameters().get("assume_role")})
+        if parameters is None:
+            return self
+        return Login(self.password, lambda: {"assume_role": parameters().get("assume_role")})
 
 
 class Connection(psycopg.Connection[tuple[Any, ...]]):
@@ -97,10 +99,13 @@ class _Watched:
         return self._when_ready(self._gen.send(state))
 
     def _when_ready(self, wanted: Wait) -> Wait:
-        socket, deadline = [self._connection.pgconn.socket], self._connection.deadline
+        sockets = [self._connection.pgconn.socket]
+        to_read = sockets if wanted & Wait.R else ()
+        to_write = sockets if wanted & Wait.W else ()
+        deadline = self._connection.deadline
 
         def arrived(timeout: float = 0.0) -> bool:
-            return any(ready(socket if wanted & Wait.R else (), socket if wanted & Wait.W else (), timeout))
+            return any(ready(to_read, to_write, timeout))
 
         deadline.restart()
         while not arrived(deadline.check(arrived)):
@@ -154,7 +159,7 @@ class Backend:
             [(busy, tracked)] = self._query(_ACTIVITY, {"pid": self.pid, "marker": self.marker.decode()})
         except psycopg.errors.ConnectionTimeout:
             return Activity.HUNG
-        except StoreUnavailable:  # no password was to be had
+        except StoreUnavailable:  # the password function failed
             return Activity.UNKNOWN
         except NoReply:
             return Activity.UNKNOWN if self.pooled else Activity.IDLE

@@ -51,6 +51,7 @@ def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
 
 
 def _stream(session: Session, jobs: Peekable, taken: list[NewJob], now: Micros) -> None:
+    """Run one COPY. Each job is appended to `taken` as it is read, so that the caller has it even if the COPY fails."""
     size = 0
     lines: list[str] = []
     job = jobs.head
@@ -81,4 +82,6 @@ def _common_columns(
 
 
 def _escape(text: str) -> str:
-    return text if _SPECIAL.search(text) is None else _SPECIAL.sub(lambda found: _ESCAPED[found[0]], text)
+    if _SPECIAL.search(text) is None:
+        return text
+    return _SPECIAL.sub(lambda found: _ESCAPED[found[0]], text)

@@ -122,7 +122,9 @@ class PostgresDatabase:
         return self._pool.has_spare
 
     def migrate(self) -> list[str]:
-        ran = self._migrate(explicit=True) if not self._is_compatible() or self.pending() else []
+        ran: list[str] = []
+        if not self._is_compatible() or self.pending():
+            ran = self._migrate(explicit=True)
         self._opened.done()
         return ran + self._indexes.build()
 
@@ -140,8 +142,9 @@ class PostgresDatabase:
             return bool(has_tables)
 
     def schema(self) -> list[tuple[str, str]]:
-        name, text = "0000_schema", f"create schema if not exists {self._queries.quoted};"
-        return [(name, text), *((name, self._queries.qualify(_portable(text))) for name, text in script(self.kind))]
+        create_schema = ("0000_schema", f"create schema if not exists {self._queries.quoted};")
+        scripts = [(name, self._queries.qualify(_portable(text))) for name, text in script(self.kind)]
+        return [create_schema, *scripts]
 
     def close_unused(self) -> None:
         self._pool.close_unused()
@@ -232,7 +235,9 @@ class PostgresDatabase:
         self.idle_channel = None if poll is None else self._wake_channel
         if asleep:
             self.send([record], durable=False)
-        elif self.send([record, ("has_wakeup_to_pass", {"worker": worker})], durable=False)[1]:
+            return
+        _, has_wakeup_to_pass = self.send([record, ("has_wakeup_to_pass", {"worker": worker})], durable=False)
+        if has_wakeup_to_pass:
             # After the commit: otherwise two workers that become busy together could pass their wake-ups to each other.
             waiting = [queue for (queue,) in self.read("queues", {})]
             self.send([("pass_on_wakeup", {"worker": worker, "queues": waiting})], durable=False)
@@ -271,7 +276,8 @@ class PostgresDatabase:
     def _verify_same_database(self, listener: Session) -> None:
         """Raise unless a connection to `listen_url` reaches the store's database. During a failover it may not, for a while."""
         params = {**self._schema_params(), "jobs_table": "rota_jobs"}
-        [found], [home] = listener.run("server_identity", params), self.read("server_identity", params)
+        [found] = listener.run("server_identity", params)
+        [home] = self.read("server_identity", params)
         if not same_database(found, home):
             error = ConfigError if self._wake_channel is None else StoreUnavailable
             raise error(
@@ -287,7 +293,9 @@ class PostgresDatabase:
         if (call := insert_one_call(job, now, callers=False)) is None:
             return self._insert_few([job], now)
         [added] = self.send([call])
-        return [Inserted(job.id)] if added else self.transaction(lambda run: resolve_skipped(run, [job], now))
+        if added:
+            return [Inserted(job.id)]
+        return self.transaction(lambda run: resolve_skipped(run, [job], now))
 
     def _insert_in_one_statement(self, jobs: list[NewJob], now: Micros | None) -> list[Inserted]:
         """Insert in one round trip. If an id is taken, a transaction checks whether it belongs to the same job."""
@@ -333,7 +341,9 @@ class PostgresDatabase:
                     ordered = sorted(chunk, key=key_order)
                     results += restore_order(chunk, ordered, add_detached(session.run, ordered, current_time))
             session.run("notify_enqueued", {})
-            return linker.link(session.run, restore_order(list(jobs), by_key, results) if by_key else results)
+            if by_key:
+                results = restore_order(list(jobs), by_key, results)
+            return linker.link(session.run, results)
 
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:
         """Run a transaction, and retry it after an error that leaves nothing changed and is likely to pass at once.
@@ -348,11 +358,12 @@ class PostgresDatabase:
                     session.lock_timeout = self._lock_timeout
                     return func(session)
             except StoreUnavailable as error:
-                if left and not reconnected and isinstance(error.__cause__, psycopg.errors.ReadOnlySqlTransaction):
+                if not left:
+                    raise
+                cause = error.__cause__
+                if isinstance(cause, psycopg.errors.ReadOnlySqlTransaction) and not reconnected:
                     reconnected = True
-                elif not left or not isinstance(
-                    error.__cause__, psycopg.errors.DeadlockDetected | psycopg.errors.SerializationFailure
-                ):
+                elif not isinstance(cause, psycopg.errors.DeadlockDetected | psycopg.errors.SerializationFailure):
                     raise
         raise AssertionError("unreachable")
 

@@ -79,7 +79,10 @@ class PostgresDialect:
         # A connection with the store's own address needs no comparison. Behind a pooler the comparison could wait for ever
         # for a second server connection, while the callers' transactions hold them all.
         same_address = self._address is not None and _address_of(known_as) == self._address
-        if not (same_address and (self._opened.is_done or (yield from without_jit(self._open_steps())))):
+        is_verified = False
+        if same_address:
+            is_verified = self._opened.is_done or (yield from without_jit(self._open_steps()))
+        if not is_verified:
             [identity] = yield from without_jit(self._identity())
             if self.home is None or not same_database(identity, self.home):  # the server may have restarted
                 home = self.place if self.home is None else describe(self.home)
@@ -96,8 +99,9 @@ class PostgresDialect:
         return read, write
 
     def _open_steps(self) -> Steps[bool]:
-        """Open the store on the caller's connection, and return whether that worked. A migration needs another."""
-        if not (yield from self.may("rota_migrations"))[0]:
+        """Open the store on the caller's connection, and return whether that worked. Migrating needs another connection."""
+        may_read, _ = yield from self.may("rota_migrations")
+        if not may_read:
             return False
         [[version]] = yield "version", {}
         if (version or 0) < migrate.newest("postgres"):
@@ -153,11 +157,18 @@ class PostgresDialect:
         return {"schema": self._queries.schema, "jobs_table": "rota_jobs"}
 
     def _template(self, query: str) -> Template:
+        """Return the query with named parameters, each cast to text and then to its type, in a form for any driver."""
         cached = self._templates.get(query)
         if cached is None:
             names = self._queries[query].names
             text = self._queries[query].unqualified
-            cast = _NUMBERED.sub(lambda found: f"cast(cast(\0{names[int(found[1]) - 1]}\0 as text) as {found[2]})", text)
+
+            def marked(found: re.Match[str]) -> str:
+                number, sql_type = found.groups()
+                name = names[int(number) - 1]
+                return f"cast(cast(\0{name}\0 as text) as {sql_type})"  # no schema name can contain a null character
+
+            cast = _NUMBERED.sub(marked, text)
             cached = self._templates[query] = template(self._queries.qualify(cast), _MARKED)
         return cached
 

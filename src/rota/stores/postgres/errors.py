@@ -160,9 +160,9 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
     """Return the `StoreError` for a psycopg error, with a one-line message."""
     detail = " ".join(_LIBPQ_HINT.sub("", str(error)).split())
     state = error.sqlstate or ""
-    if found := _match_message(detail, location, _CONNECT_ERRORS if not state else _POOLER_ERRORS if state == "08P01" else ()):
+    if found := _match_message(detail, location, _patterns_for(state)):
         return found
-    match state[:2]:
+    match state[:2]:  # the class of the SQLSTATE
         case "40":
             return StoreUnavailable(
                 f"Postgres at {location} aborted the transaction to resolve a conflict with others: {detail}"
@@ -253,6 +253,15 @@ def _ends_connection(error: psycopg.Error) -> bool:
     """Poolers choose their own SQLSTATE for an outage, such as that of an internal error, and may omit the severity."""
     severity = error.diag.severity_nonlocalized or error.diag.severity
     return severity in {"FATAL", "PANIC"} or isinstance(error.__cause__, psycopg.OperationalError)
+
+
+def _patterns_for(state: str) -> tuple[ErrorPattern, ...]:
+    """Return the message patterns to try for a SQLSTATE. Most states identify the error by themselves."""
+    if not state:
+        return _CONNECT_ERRORS
+    if state == "08P01":  # protocol violation
+        return _POOLER_ERRORS
+    return ()
 
 
 def _match_message(detail: str, location: str, patterns: tuple[ErrorPattern, ...]) -> StoreError | None:

@@ -62,7 +62,9 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
             f"the server's NOTIFY queue is {percent}% full, and once it is full, waking workers fails: {NOTIFY_QUEUE_REMEDY}"
         )
     rows = read("encoding_and_grants", {"schema": queries.schema})
-    warnings |= _encoding(database, rows[0][0]) | _grants(rows, queries)
+    encoding, _, _ = rows[0]
+    warnings |= _encoding(database, encoding)
+    warnings |= _grants(rows, queries)
     facts: dict[str, str | int | float] = {
         "store": "postgres",
         "version": version,

@@ -29,6 +29,7 @@ _CANCEL_TRIES = 5
 _PATIENCE = 5.0
 """Seconds for which `migrate` waits for older transactions."""
 _EXIT_GRACE = 1.0
+"""Seconds for which `stop` lets a build continue before it cancels the build."""
 
 
 class IndexBuilder:
@@ -57,7 +58,7 @@ class IndexBuilder:
         ]
 
     def build(self, *, background: bool = False) -> list[str]:
-        """Build the indexes, and return the names of those steps. Yield to another builder.
+        """Build the indexes, and return the names of those steps. Do nothing if another process is building them.
 
         Only a build in the `background` waits for a long transaction. Any other leaves the indexes pending, because that
         transaction may be its caller's, as in an Alembic revision.
@@ -168,8 +169,10 @@ class IndexBuilder:
 
     def _missing(self, session: Session) -> list[ConcurrentIndex]:
         indexes = migrate.concurrent_indexes("postgres")
-        # A newer Rota may have dropped an index on purpose.
-        if not indexes or not 0 < (session.run("version", {})[0][0] or 0) <= migrate.newest("postgres"):
+        if not indexes:
+            return []
+        [[version]] = session.run("version", {})
+        if not 0 < (version or 0) <= migrate.newest("postgres"):  # a newer Rota may have dropped an index on purpose
             return []
         valid = {name for (name,) in session.run("valid_indexes", schema_params(self._queries))}
         return [index for index in indexes if index.name not in valid]

@@ -22,8 +22,10 @@ log = logging.getLogger("rota")
 
 _LOCK_TIMEOUT = 5.0
 """Seconds for which a migration tries to lock its tables."""
-_TRY, _PAUSE = 0.15, 1.0
-"""Seconds for which one try may wait for locks, and between tries. A try is far shorter than Postgres's `deadlock_timeout`."""
+_TRY = 0.15
+"""Seconds for which one try may wait for locks. It is far shorter than Postgres's `deadlock_timeout`."""
+_PAUSE = 1.0
+"""Seconds between tries."""
 _WAITS = (3.0, 12.0, 45.0)
 """Seconds of each wait for another migrating process. A warning is logged after each but the last."""
 
@@ -66,16 +68,21 @@ class Migrator:
 
     def _migrate(self) -> list[str]:
         session = self._session
-        [(has_tables, schema)] = session.run("tables", schema_params(session.queries))
-        if not schema:
+        [(has_tables, has_schema)] = session.run("tables", schema_params(session.queries))
+        if not has_schema:
             self._execute(f"create schema {session.queries.quoted}")
         if not has_tables:
             self._script(migrate.TABLE)
-        if not session.run("version", {})[0][0]:
+        if not self._version():
             for name in migrate.functions("postgres"):  # left over if the tables were dropped
                 self._script(f"drop function if exists {name} cascade;")
         restored = migrate.restore_tables(session.run, self._script, "postgres") if self._explicit else []
-        return restored + self._run_scripts(migrate.locked_tables("postgres", session.run("version", {})[0][0] or 0))
+        return restored + self._run_scripts(migrate.locked_tables("postgres", self._version()))
+
+    def _version(self) -> int:
+        """Return the number of the last migration that has run, or 0."""
+        [[version]] = self._session.run("version", {})
+        return version or 0
 
     def _run_scripts(self, tables: Mapping[str, bool]) -> list[str]:
         """Run the pending scripts in brief tries, because other users of a table queue behind a wait for its lock.
@@ -120,7 +127,8 @@ class Migrator:
             return migrate.migrate(self._session.run, self._script, "postgres")
 
     def _lock(self, table: str, mode: str) -> None:
-        self._table, self._statement = table, f"lock table {table} in {mode} mode"
+        self._table = table
+        self._statement = f"lock table {table} in {mode} mode"
         self._execute(self._session.queries.qualify(self._statement))
 
     def _limit_waits(self, seconds: float) -> None:
@@ -128,9 +136,12 @@ class Migrator:
 
     def _script(self, text: str) -> None:
         for statement in queries.statements(text):
-            self._table, self._statement = table_of(statement), statement
+            self._table = table_of(statement)
+            self._statement = statement
             self._execute(self._session.queries.qualify(statement))
-        self._table, self._statement = "rota_migrations", "update rota_migrations"  # what follows every script
+        # This update follows every script, so a lock timeout from here on is about it.
+        self._table = "rota_migrations"
+        self._statement = "update rota_migrations"
 
     def _execute(self, statement: str) -> None:
         self._session.driver().execute(statement.encode())
@@ -171,7 +182,8 @@ class Migrator:
         return self._session.run("table_lock_holders", {"table": self._session.queries.table(table)}) if table else []
 
     def _blocked(self) -> StoreUnavailable:
-        table, users = self._table, self._table_holders()
+        table = self._table
+        users = self._table_holders()
         first = self._statement.partition("\n")[0]
         return StoreUnavailable(
             f"a migration could not lock {table or 'a table'} within {_LOCK_TIMEOUT:g} s, so nothing was changed in the "

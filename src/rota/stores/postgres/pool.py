@@ -68,7 +68,8 @@ class Pool:
     def clone(self) -> Pool:
         """Return a new pool that takes over the idle connections, since the caller is about to use it instead."""
         clone = Pool(self._url, self._settings, self.pooler, self._max_size, self._timeout)
-        clone.pooler_detected, clone._pooled = self.pooler_detected, self._pooled
+        clone.pooler_detected = self.pooler_detected
+        clone._pooled = self._pooled
         self._connections.move_idle_to(clone._connections)
         return clone
 
@@ -107,15 +108,19 @@ class Pool:
         if self.pooler:
             return True
         pid = connection.info.backend_pid if self.pooler is None else None
-        params = {"pid": pid, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
-        if row := connection.execute(_SET_UP, params).fetchone():
-            backend = connection.backend
-            backend.pooled, backend.pid = False, row[0]
-            if backend.pid == connection.info.backend_pid:  # a pooler in session mode passes it on to other clients
-                backend.set_up_at = row[1]
-            return False
-        self.pooler_detected = self._pooled = True
-        return True
+        row = connection.execute(_SET_UP, _set_up_params(plan_mode, pid)).fetchone()
+        if not row:
+            self.pooler_detected = True
+            self._pooled = True
+            return True
+        backend_pid, server_time, *_ = row
+        backend = connection.backend
+        backend.pooled = False
+        backend.pid = backend_pid
+        # If the ids differ, a pooler in session mode will pass this backend on to other clients.
+        if backend_pid == connection.info.backend_pid:
+            backend.set_up_at = server_time
+        return False
 
     def close(self) -> None:
         """Close idle connections now, and the others when they are released."""
@@ -152,9 +157,7 @@ class Pool:
             try:
                 if self._is_usable(pipeline):
                     if current_mode != plan_mode and not pipeline.pooled:
-                        pipeline.driver().execute(
-                            _SET_UP, {"pid": None, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}
-                        )
+                        pipeline.driver().execute(_SET_UP, _set_up_params(plan_mode, pid=None))
                     return pipeline, generation
             except BaseException:
                 self._drop(pipeline)
@@ -210,3 +213,8 @@ where %(pid)s::integer is null or pg_backend_pid() = %(pid)s::integer
 
 _PLAN_CACHE_MODES: dict[PlanMode, str] = {"custom": "force_custom_plan", "generic": "force_generic_plan"}
 _ENABLE_SCANS: dict[PlanMode, str] = {"custom": "on", "generic": "off"}
+
+
+def _set_up_params(plan_mode: PlanMode, pid: int | None) -> dict[str, object]:
+    """Return the parameters of `_SET_UP`. If `pid` is given, the query sets nothing unless the backend has that process id."""
+    return {"pid": pid, "plans": _PLAN_CACHE_MODES[plan_mode], "scans": _ENABLE_SCANS[plan_mode]}

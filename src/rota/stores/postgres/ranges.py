@@ -40,7 +40,7 @@ _SURVEY_INTERVAL = (0.1, 1.0)
 _FULL_SURVEY_INTERVAL = 60.0
 """The least seconds between surveys of the whole indexes, which find jobs that were written with triggers disabled."""
 _FULL_SURVEY_SHARE = 0.002
-"""The most time that those may take."""
+"""The largest share of the time that surveys of the whole indexes may take."""
 _MAX_RANGES = 2_000
 """With more ranges than this, sending them would cost about as much as it saves."""
 _RANGES_PER_PRIORITY = 4
@@ -49,8 +49,17 @@ _MAX_PARTITIONS = 50
 _MAX_HELD_RANGES = 100
 """A partition with this many ranges does without them."""
 
-_CLAIMS = {f"{query}{kind}": query for query in ("claim", "candidates") for kind in ("", "_merged", "_skipping")}
-_CLAIMS |= dict.fromkeys(("plain_claim", "plain_claim_merged"), "plain_claim")
+_CLAIMS = {
+    "claim": "claim",
+    "claim_merged": "claim",
+    "claim_skipping": "claim",
+    "candidates": "candidates",
+    "candidates_merged": "candidates",
+    "candidates_skipping": "candidates",
+    "plain_claim": "plain_claim",
+    "plain_claim_merged": "plain_claim",
+}
+"""The basic form of each claim query. Within ranges, the basic form can also skip tasks."""
 _READING_HELD = frozenset({"hand_over", "release_held", "first_held_jobs", "update_partitions"})
 _ADAPTED = frozenset(
     {*_CLAIMS, *_READING_HELD, "queues", "has_wakeup_to_pass", "next_due", "promote", "lock_expired"}
@@ -96,10 +105,13 @@ class Ranges:
         """The ranges for the recent releases that skipped tasks, by those tasks."""
         self._lock = threading.Lock()
         self._survey: _Survey | None = None
-        self._check_at = self._full_survey_at = self._needed_until = 0.0
+        self._check_at = 0.0
+        self._full_survey_at = 0.0
+        self._needed_until = 0.0
         if skip is not None or skip_held is not None:
             self._needed_until = math.inf
         self._held_since = math.inf
+        """When a check first found the old snapshot, or infinity if the last check found none."""
         self._calls_until_check = 0
         self._mark: str | None = None
         self._server: str | None = None
@@ -139,7 +151,8 @@ class Ranges:
 
     def check_soon(self) -> None:
         """Make the next `update` check whether the server is still the same."""
-        self._check_at = self._calls_until_check = 0
+        self._check_at = 0
+        self._calls_until_check = 0
         self._skipping = None
         self._skipping_held = {}
 
@@ -153,7 +166,8 @@ class Ranges:
             return self._survey
         skipping = self._skipping
         if skipping is None or skipping._skip != skip:
-            self._skipping = skipping = Ranges(self._read, skip)
+            skipping = Ranges(self._read, skip)
+            self._skipping = skipping
         return skipping._survey or self._survey
 
     def _survey_for_release(self, skip: str, partitions: Sequence[_Partition]) -> _Survey | None:
@@ -170,12 +184,14 @@ class Ranges:
         survey = self._survey
         if query in _CLAIMS:
             survey = self._survey_for_claim(cast("str | None", params.get("skip")))
-        elif query in _READING_HELD and (skip := params.get("skip", "[]")) != "[]":
-            survey = self._survey_for_release(cast("str", skip), _partitions(params))
+        elif query in _READING_HELD:
+            skip = cast("str", params.get("skip", "[]"))
+            if skip != "[]":
+                survey = self._survey_for_release(skip, _partitions(params))
         if survey is None:
             return query, params
         if query in _CLAIMS:
-            # Only the queues that have jobs make a claim dearer here, so only they decide whether to merge.
+            # Only the queues that have jobs add to a claim's cost here, so only they decide whether to merge.
             busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
             if len(busy) < MERGE_FROM or not query.endswith("_merged"):
                 query = _CLAIMS[query]
@@ -187,20 +203,26 @@ class Ranges:
         return query + IN_RANGES, {"skip": None, **params, **survey.params}
 
     def _check(self, now: float) -> None:
+        """Ask the server whether a client holds an old snapshot, and if so, extend the time for which a survey is needed."""
         [(held, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
         if server != self._server:  # a crash undoes the latest claims, and their transaction ids are used again
             self._server = server
             self._drop()
         self._check_at = now + _CHECK_INTERVAL
         self._calls_until_check = connections // _CONNECTIONS_PER_CALL
-        self._held_since = min(self._held_since, now) if held else math.inf
         if held:
-            self._needed_until = max(self._needed_until, self._check_at + min(now - self._held_since, _MAX_LINGER))
+            self._held_since = min(self._held_since, now)
+            linger = min(now - self._held_since, _MAX_LINGER)
+            self._needed_until = max(self._needed_until, self._check_at + linger)
+        else:
+            self._held_since = math.inf
 
     def _drop(self) -> None:
-        self._survey, self._full_survey_at = None, 0.0
+        self._survey = None
+        self._full_survey_at = 0.0
 
     def _renew(self, query: str, params: Params, known: _Held) -> None:
+        """Run a survey query and keep its result. `known` has the ranges of held jobs from the previous survey."""
         began = monotonic()
         partitions = self._busiest_partitions()
         new = [partition for partition in partitions if partition not in known]
@@ -210,12 +232,14 @@ class Ranges:
         if len(ranges) > _MAX_RANGES:
             self._survey = None
             return
-        now, (least, most) = monotonic(), _SURVEY_INTERVAL
+        now = monotonic()
+        least, most = _SURVEY_INTERVAL
+        interval = min(max(least, 10 * (now - began)), most)
         self._survey = _Survey(
-            dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges), server=self._server),
-            frozenset(each.queue for each in ranges),
-            _parse_held(held, partitions),
-            now + min(max(least, 10 * (now - began)), most),
+            params=dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges), server=self._server),
+            queues=frozenset(each.queue for each in ranges),
+            held=_parse_held(held, partitions),
+            stale_at=now + interval,
         )
 
     def _busiest_partitions(self) -> list[_Partition]:
@@ -230,9 +254,10 @@ def coalesce(ranges: Sequence[Range]) -> list[Range]:
     joined: list[Range] = []
     for _, group in groupby(sorted(ranges), lambda each: (each.queue, each.priority)):
         band = list(group)
+        # The differences are negative, so the widest gap sorts first.
         gaps = sorted((band[at - 1].last_due - band[at].due, at) for at in range(1, len(band)))
-        starts = [0, *sorted(at for _, at in gaps[: _RANGES_PER_PRIORITY - 1])]
-        for start, end in zip(starts, [*starts[1:], len(band)], strict=True):
+        cuts = sorted(at for _, at in gaps[: _RANGES_PER_PRIORITY - 1])
+        for start, end in zip([0, *cuts], [*cuts, len(band)], strict=True):
             joined.append(band[start]._replace(last_due=band[end - 1].last_due))
     return joined
 

@@ -29,7 +29,8 @@ class Session:
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
         """Run queries in one round trip, as one transaction or as part of the open one."""
         if self.lock_timeout is not None:
-            at = 1 if calls[0][0] == "begin" else 0
+            first_query, _ = calls[0]
+            at = 1 if first_query == "begin" else 0  # the setting must be inside the transaction
             limit = ("set_lock_timeout", {"timeout": self.lock_timeout})
             self._pipeline.send(self.queries, [*calls[:at], limit, *calls[at:]], durable)
             results = self._pipeline.results()
@@ -51,7 +52,7 @@ class Session:
                         self._pin_backend()
                     yield
                 finally:
-                    self._pipeline.driver()
+                    self._pipeline.driver()  # leaves pipeline mode before psycopg ends the transaction
         finally:
             if pins:
                 connection.backend.pid = None
@@ -89,7 +90,8 @@ class Transaction:
         if self._begun:
             return self._session.send(calls)
         self._begun = True
-        return self._session.send([("begin", {}), self._settings, *calls])[1:]  # the settings have no result
+        results = self._session.send([("begin", {}), self._settings, *calls])
+        return results[1:]  # drops the result of BEGIN; the settings have none
 
     def send_and_commit(self, calls: Sequence[Call]) -> list[list[Row]]:
         results = self.send([*calls, ("commit", {})])

@@ -37,5 +37,6 @@ def terminate_stalled(send: Send) -> None:
         if isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
             return
         raise
-    for pid in (pid for pid, terminated in found if terminated):
-        log.warning("terminated Postgres backend process %s: it held locks, and its client had stalled", pid)
+    for pid, terminated in found:
+        if terminated:
+            log.warning("terminated Postgres backend process %s: it held locks, and its client had stalled", pid)

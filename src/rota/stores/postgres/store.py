@@ -213,7 +213,9 @@ class PostgresStore(SqlStore):
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         [(_, may_lock)] = self._database.read("may", {"schema": self._database.schema_name, "table": "rota_jobs"})
-        return [LockedJob(*row) for row in self._database.read("locked_jobs", {"job_id": id})] if may_lock else []
+        if not may_lock:
+            return []
+        return [LockedJob(*row) for row in self._database.read("locked_jobs", {"job_id": id})]
 
     def full_disk(self) -> str | None:
         try:
@@ -227,7 +229,8 @@ class PostgresStore(SqlStore):
 
     def _patiently(self, call: Callable[[SqlStore], T]) -> T:
         """Make the call, waiting for locks as long as the database's settings allow."""
-        began, lock_timeout = monotonic(), _BRIEF
+        began = monotonic()
+        lock_timeout = _BRIEF
         while True:
             try:
                 return self._try(call, lock_timeout)
@@ -244,6 +247,7 @@ class PostgresStore(SqlStore):
             lock_timeout = _NO_WAIT
 
     def _try(self, call: Callable[[SqlStore], T], lock_timeout: str) -> T:
+        """Make the call once. Raises `Locked` if it waits for a lock for longer than `lock_timeout`."""
         self.open()  # a migration has lock timeouts of its own
         try:
             return call(SqlStore(self._database.with_lock_timeout(lock_timeout)))
@@ -283,7 +287,8 @@ def _listen_url(url: PostgresUrl, given: object, schema: str) -> PostgresUrl | N
     """Parse `listen_url`, from its keyword or else from the URL. No error quotes it."""
     if given is not None and not isinstance(given, str):
         raise ConfigError(f"listen_url must be a string, not {type(given).__name__}: pass a direct postgresql:// URL")
-    if not (given := given or url.options.get("listen_url")):
+    given = given or url.options.get("listen_url")
+    if not given:
         return None
     try:
         direct = read_url(normalize_url(given))

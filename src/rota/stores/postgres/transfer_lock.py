@@ -79,10 +79,11 @@ class TransferLocker:
         self._lock("share row exclusive")
         existing = current(self._session.run, self._queries.schema)
         check_acquirable(existing, lock)
+        body = f"begin raise exception using message = {sql_literal(error_text(lock))}; end"
         self._execute(
             f"create or replace function {self._function}() returns trigger language plpgsql "
             "set standard_conforming_strings = on as "  # the body is parsed in the session of each writer
-            f"{sql_literal(f'begin raise exception using message = {sql_literal(error_text(lock))}; end')}"
+            f"{sql_literal(body)}"
         )
         self._execute(f"comment on function {self._function}() is {sql_literal(to_json(lock))}")
         if existing is not None:

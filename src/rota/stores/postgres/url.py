@@ -86,22 +86,34 @@ def read_url(url: str) -> PostgresUrl:
     found = _URL.fullmatch(url.strip())
     if found is None:
         raise ConfigError("a Postgres URL is written postgresql://user:password@host:5432/database, with // after the colon")
-    scheme, user, password, rest = found.group("scheme").lower(), found["user"], found["password"] or "", found["rest"]
-    where, _, query = rest.partition("?")
+    scheme = found["scheme"].lower()
+    user = found["user"]
+    password = found["password"] or ""
+    where, _, query = found["rest"].partition("?")
+
+    # Each `part` is one parameter, as `name=value`.
     named = [(unquote(part.partition("=")[0]), _escape_value(part)) for part in query.split("&") if part]
     options = {name: unquote(part.partition("=")[2]) for name, part in named if name in _ROTA_OPTIONS}
-    redacted = _joined(scheme, user, "", where, [part for name, part in named if name not in _SECRET])
-    public = [part for name, part in named if name not in _ROTA_OPTIONS and name not in _SECRET]
-    _check_no_stray_password(user, password, where, [part for name, part in named if name not in _SECRET])
+    without_secrets = [part for name, part in named if name not in _SECRET]
+    for_libpq = [part for name, part in named if name not in _ROTA_OPTIONS]
+    for_libpq_without_secrets = [part for name, part in named if name not in _ROTA_OPTIONS and name not in _SECRET]
+    _check_no_stray_password(user, password, where, without_secrets)
+
     # After an unescaped & or ? the rest of a password looks like a parameter.
     quotable = "@" not in query and not any(name in _SECRET for name, _ in named)
-    known = _parsed(_joined(scheme, user, "", where, public), quotable)
-    conninfo = _joined(scheme, user, password, where, [part for name, part in named if name not in _ROTA_OPTIONS])
-    if known != {name: value for name, value in _parsed(conninfo, False).items() if name not in _SECRET}:
+    known = _parsed(_joined(scheme, user, "", where, for_libpq_without_secrets), quotable)
+    conninfo = _joined(scheme, user, password, where, for_libpq)
+    # The secrets must not change how libpq reads the rest of the URL.
+    with_secrets = _parsed(conninfo, quotable=False)
+    if known != {name: value for name, value in with_secrets.items() if name not in _SECRET}:
         _raise_unreadable()
+
     hosts, _, database = where.partition("/")
-    if "@" in database and (password or (user is None and ":" in hosts)):
-        return PostgresUrl(conninfo, f"{scheme}…@{database.rpartition('@')[2]}", options, _with_defaults(known), ambiguous=True)
+    may_have_password = bool(password) or (user is None and ":" in hosts)
+    if "@" in database and may_have_password:
+        redacted = f"{scheme}…@{database.rpartition('@')[2]}"
+        return PostgresUrl(conninfo, redacted, options, _with_defaults(known), ambiguous=True)
+    redacted = _joined(scheme, user, "", where, without_secrets)
     return PostgresUrl(conninfo, redacted, options, _with_defaults(known))
 
 
@@ -128,7 +140,8 @@ def _escape_value(part: str) -> str:
 
 def _joined(scheme: str, user: str | None, password: str, where: str, parts: list[str]) -> str:
     userinfo = "" if user is None else f"{user}{password}@"
-    return f"{scheme}{userinfo}{where}{'?' if parts else ''}{'&'.join(parts)}"
+    query = "?" + "&".join(parts) if parts else ""
+    return f"{scheme}{userinfo}{where}{query}"
 
 
 def _parsed(conninfo: str, quotable: bool) -> dict[str, str]:
@@ -181,5 +194,6 @@ def _service_params(service: str) -> dict[str, str]:
 
 
 def _server(host: str, port: str) -> str:
-    named = f"[{host}]" if ":" in host and "/" not in host else host or "localhost"
+    is_ipv6 = ":" in host and "/" not in host
+    named = f"[{host}]" if is_ipv6 else (host or "localhost")
     return f"{named}:{port}" if port else named

@@ -188,7 +188,9 @@ def adapter_class(value: object) -> Callable[[Any], ConnectionAdapter | AsyncCon
 @once_per_type
 def _adapter_of_type(cls: type) -> Callable[[Any], ConnectionAdapter | AsyncConnectionAdapter] | None:
     for kind in cls.__mro__:
-        if (target := _ADAPTERS.get((kind.__module__.partition(".")[0], kind.__name__))) is not None:
+        package, _, _ = kind.__module__.partition(".")
+        target = _ADAPTERS.get((package, kind.__name__))
+        if target is not None:
             module, _, name = target.partition(":")
             adapter: Callable[[Any], Any] = getattr(import_module(f"{__name__}.{module}"), name)
             return adapter

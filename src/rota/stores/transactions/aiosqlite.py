@@ -94,7 +94,9 @@ async def _in_transaction(connection: aiosqlite.Connection) -> AsyncIterator[Non
 
 
 async def _begin_statement(connection: aiosqlite.Connection) -> tuple[str | None, bool]:
-    return begin_statement(connection, LEGACY_CONTROL if connection.in_transaction else await _autocommit_mode(connection))
+    # In a transaction the mode does not matter, and reading it would take a call to the connection's thread.
+    mode = LEGACY_CONTROL if connection.in_transaction else await _autocommit_mode(connection)
+    return begin_statement(connection, mode)
 
 
 async def _begin(connection: aiosqlite.Connection, statement: str) -> None:

@@ -95,9 +95,11 @@ class _Ending:
             return await original(self).execute(query, *args, **options)
         status = None
         try:
-            return (status := await original(self).execute(query, *args, **options))
+            status = await original(self).execute(query, *args, **options)
+            return status
         finally:
             if not transaction.is_open():
+                # Postgres replies ROLLBACK to the commit of a failed transaction.
                 if status == "ROLLBACK" and query.lstrip()[:6].lower() == "commit":
                     transaction.report_failed()
                 transaction.end(discarded=status == "ROLLBACK")
@@ -107,8 +109,10 @@ class _Ending:
 
 def _unpooled(connection: Any) -> Any:
     """Return the connection, which a pool wraps in a new proxy each time, or `None` if the proxy does not reveal it."""
+    if pooled := getattr(connection, "_con", None):
+        return pooled
     is_plain = issubclass(connection.__class__, asyncpg.Connection)  # `isinstance` is true for a pool's proxy too
-    return getattr(connection, "_con", None) or (connection if is_plain else None)
+    return connection if is_plain else None
 
 
 @asynccontextmanager

@@ -44,7 +44,8 @@ def cancel_query(connection: Any) -> bool:
 def guard_cancel(connection: Any, undo: ExitStack) -> None:
     """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls it when its asyncio task is cancelled."""
     psycopg = sys.modules.get("psycopg")
-    if isinstance(connection, getattr(psycopg, "AsyncConnection", ())) and not _can_poll(psycopg):
+    is_async_psycopg = isinstance(connection, getattr(psycopg, "AsyncConnection", ()))  # false if psycopg is not imported
+    if is_async_psycopg and not _can_poll(psycopg):
         vars(connection)["cancel"] = partial(cancel_query, connection)
         undo.callback(vars(connection).pop, "cancel", None)
 

@@ -56,12 +56,13 @@ class Closing:
         try:
             with _at_risk(self, cause) as transaction, suppress(Exception):  # it has failed, or the connection is broken
                 if transaction is not None:
-                    adapter, dialect = self._rota_adapter(self), transaction.calls[-1].dialect
-                    seen = []
-                    for _ in range(2):
-                        seen.append(adapter.run(transaction.visible_steps(), dialect))
-                        original(self).rollback()
-                    transaction.report_among(seen[0] - seen[1], cause)
+                    adapter = self._rota_adapter(self)
+                    dialect = transaction.calls[-1].dialect
+                    before = adapter.run(transaction.visible_steps(), dialect)
+                    original(self).rollback()
+                    after = adapter.run(transaction.visible_steps(), dialect)
+                    original(self).rollback()  # the second read has begun a transaction
+                    transaction.report_among(before - after, cause)
         finally:
             original(self).close()
 
@@ -84,11 +85,12 @@ class AsyncClosing:
         try:
             with _at_risk(self, cause) as transaction, suppress(Exception):
                 if transaction is not None:
-                    adapter, dialect = self._rota_adapter(self), transaction.calls[-1].dialect
-                    seen = []
-                    for _ in range(2):
-                        seen.append(await adapter.arun(transaction.visible_steps(), dialect))
-                        await original(self).rollback()
-                    transaction.report_among(seen[0] - seen[1], cause)
+                    adapter = self._rota_adapter(self)
+                    dialect = transaction.calls[-1].dialect
+                    before = await adapter.arun(transaction.visible_steps(), dialect)
+                    await original(self).rollback()
+                    after = await adapter.arun(transaction.visible_steps(), dialect)
+                    await original(self).rollback()  # the second read has begun a transaction
+                    transaction.report_among(before - after, cause)
         finally:
             await original(self).close()

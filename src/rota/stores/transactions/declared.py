@@ -143,6 +143,7 @@ class AfterCommit(Deferring):
         self._check_open = check_open
         self._lock = threading.Lock()
         self._calls: list[tuple[Callable[[], object], Callable[[], bool]]] = []
+        """Each call, with a function that returns whether the savepoints around it were kept."""
 
     def after_commit(self, call: Callable[[], object]) -> None:
         with self._lock:

@@ -48,7 +48,7 @@ class DeferredInsert(Deferred):
         self.jobs = jobs
         self._earlier = pending_inserts(adapter) if any(job.after for job in jobs) else []
         self.stored: dict[str, Inserted] = {}
-        """By a job's id, the job in the store, which is another if its key was taken."""
+        """The result of the insert for each job's id. If a job's key was taken, it names the job that holds the key."""
         self._now = now
 
     def __call__(self) -> None:
@@ -74,19 +74,22 @@ class DeferredInsert(Deferred):
     def hold_back(self, ids: Container[str]) -> None:
         """Keep workers from these jobs until a later callback has cancelled them. If that is rolled back, they start late."""
         soon = machine_now() + _HOLD
-        self.jobs = [
-            replace(job, run_at=None, delay=max(job.delay, _HOLD), max_delay=job.max_delay and max(job.max_delay, _HOLD))
-            if job.id in ids and (job.run_at or 0) < soon
-            else job
-            for job in self.jobs
-        ]
+        jobs = list(self.jobs)
+        for at, job in enumerate(jobs):
+            if job.id in ids and (job.run_at or 0) < soon:
+                max_delay = max(job.max_delay, _HOLD) if job.max_delay else job.max_delay
+                jobs[at] = replace(job, run_at=None, delay=max(job.delay, _HOLD), max_delay=max_delay)
+        self.jobs = jobs
 
     def _after_holders(self, job: NewJob) -> NewJob:
         """Make a job follow the holder of its parent's key, as it would have if the parent's enqueue had known of that."""
-        after, args = [], job.args
+        after = []
+        args = job.args
         for dependency in job.after:
-            after.append(replace(dependency, parent=(holder := _stored_id(self._earlier, dependency.parent))))
-            args = args.replace(dependency.parent, holder) if dependency.output else args
+            holder = _stored_id(self._earlier, dependency.parent)
+            after.append(replace(dependency, parent=holder))
+            if dependency.output:  # the arguments refer to the parent's result by its id
+                args = args.replace(dependency.parent, holder)
         return replace(job, after=tuple(after), args=args) if after else job
 
 
@@ -95,7 +98,7 @@ class DeferredCall(Deferred, Generic[T]):
 
     result: T | None = None
     is_void = False
-    """Set by a test whose class data has used it up."""
+    """Whether to skip the call. The Django test sandbox sets this if the call was made and one of its jobs has finished."""
     ends_jobs = False
     """Whether it cancels or deletes its jobs."""
     envelope: Envelope | None = None
@@ -107,7 +110,7 @@ class DeferredCall(Deferred, Generic[T]):
         self._what = what
         self._call = call
         self._inserts = pending_inserts(adapter) if jobs else []
-        """If one of them finds a job's key taken, the job that holds it is meant."""
+        """The transaction's earlier inserts. If one finds a job's key taken, the call goes to the job that holds the key."""
 
     def _write(self) -> None:
         ids = [_stored_id(self._inserts, id) for id in self.jobs]
@@ -128,9 +131,16 @@ class JoinedChange:
 
 
 def _stored_id(inserts: list[DeferredInsert], id: str) -> str:
-    return next((each.stored[id].id for each in inserts if id in each.stored), id)
+    """Return the id under which one of these inserts stored a job, or else the job's own id."""
+    for insert in inserts:
+        if id in insert.stored:
+            return insert.stored[id].id
+    return id
 
 
 def pending_inserts(adapter: object) -> list[DeferredInsert]:
-    pending: Callable[[], list[object]] = getattr(adapter, "pending_callbacks", list)
+    """Return the inserts that wait for the adapter's commit. Only an adapter that can defer calls has any."""
+    pending: Callable[[], list[object]] | None = getattr(adapter, "pending_callbacks", None)
+    if pending is None:
+        return []
     return [each for each in pending() if isinstance(each, DeferredInsert)]

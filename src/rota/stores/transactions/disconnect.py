@@ -151,7 +151,7 @@ async def _roll_back_asyncpg(connection: Any) -> None:
 
 def _notice_disconnect(connection: Any) -> None:
     """Make the connection read the end of its socket, so that its driver and its pool know that it is closed."""
-    with suppress(Exception):  # each driver has its own
+    with suppress(Exception):  # each driver has its own error for a closed socket
         if connection.info.transaction_status == ACTIVE:  # another thread is reading
             return
         if is_from(connection, "psycopg"):

@@ -52,6 +52,7 @@ class DjangoConnection:
                 "connections[…] in the thread that enqueues"
             )
         self._written: bool | None = None
+        """Whether the block of `watching` has written, or `None` if no block was watched."""
 
     @property
     def system(self) -> str:
@@ -63,7 +64,10 @@ class DjangoConnection:
             return Activity.NONE
         if self._written:
             return Activity.WRITTEN
-        return Activity.OPEN if self._written is None or self.system == "sqlite" else Activity.NONE
+        was_watched = self._written is not None
+        if was_watched and self.system != "sqlite":
+            return Activity.NONE
+        return Activity.OPEN
 
     @contextmanager
     def watching(self) -> Iterator[None]:
@@ -73,7 +77,8 @@ class DjangoConnection:
             self._written = self._written or not _only_reads(str(sql))
             return execute(sql, *rest)
 
-        self._written, callbacks = False, len(self.native.run_on_commit)
+        self._written = False
+        callbacks = len(self.native.run_on_commit)
         with self.native.execute_wrapper(watch):
             yield
         self._written = self._written or len(self.native.run_on_commit) > callbacks
@@ -99,7 +104,9 @@ class DjangoConnection:
         """An atomic block always commits or rolls back."""
 
     def begin(self) -> Watch | None:
-        return _Watch(self.native) if self.native.in_atomic_block and in_own_transaction(self.native) else None
+        if self.native.in_atomic_block and in_own_transaction(self.native):
+            return _Watch(self.native)
+        return None
 
     def after_commit(self, call: Callable[[], object]) -> None:
         """Run `call` after the caller's transaction commits, and never if it rolls back."""

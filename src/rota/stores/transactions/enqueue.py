@@ -102,7 +102,9 @@ def remember(
     if transaction is None or first is None:
         return
     by_task: dict[str, list[str]] = {}
-    for job, result in zip(jobs if isinstance(jobs, list) else repeat(first), inserted, strict=False):
+    # The insert has consumed an iterator, so its first job stands for all.
+    known_jobs = jobs if isinstance(jobs, list) else repeat(first)
+    for job, result in zip(known_jobs, inserted, strict=False):
         if not result.existed:
             by_task.setdefault(job.task, []).append(result.id)
     for task, ids in by_task.items():
@@ -111,14 +113,19 @@ def remember(
 
 def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
     """Read a task's stored defaults on the caller's connection: one row or none. Return `None` if it may not read them."""
-    if not (yield from _may(store, "rota_tasks"))[0]:
+    may_read, _ = yield from _may(store, "rota_tasks")
+    if not may_read:
         return None
-    return [rows.task(row) for row in (yield "declared", {"name": name})]
+    found = yield "declared", {"name": name}
+    return [rows.task(row) for row in found]
 
 
 def _may(store: Store, table: str) -> Steps[tuple[bool, bool]]:
+    """Return whether the connection may read a table, and whether it may change it. Only Postgres's dialect can tell."""
     may: Callable[[str], Steps[tuple[bool, bool]]] | None = getattr(store.dialect(), "may", None)
-    return (False, False) if may is None else (yield from may(table))
+    if may is None:
+        return False, False
+    return (yield from may(table))
 
 
 def _method_name(jobs: Iterable[NewJob]) -> str:

@@ -14,6 +14,7 @@ from rota.stores.transactions.adapter import Activity
 _HAS_WRITTEN = "select 1 where pg_current_xact_id_if_assigned() is not null"
 _IN_FAILED_TRANSACTION = "25P02"
 _RESTARTING = ("sqlite", "mysql", "mariadb")
+"""The databases that may roll a whole transaction back by themselves, and then go on with a new one."""
 
 
 class Aborted(ResourceError):
@@ -45,7 +46,8 @@ async def check_not_aborted(value: object, *, blocking: bool) -> None:
 async def _inspect(value: object, query: str, blocking: bool) -> Activity | None:
     try:
         adapter = adapter_for(value)
-        if (session := session_of(adapter.native)) is not None and not session.is_active:
+        session = session_of(adapter.native)
+        if session is not None and not session.is_active:
             raise Aborted
         if isinstance(adapter, ConnectionAdapter):
             activity = adapter.activity()
@@ -76,7 +78,9 @@ async def set_marker(adapter: Any) -> bool:
 
 async def release_marker(adapter: Any) -> bool:
     """Return whether the transaction is still the one of `set_marker`."""
-    if getattr(adapter.native, "in_nested_transaction", bool)():  # SQLAlchemy would miss its own savepoint
+    native = adapter.native
+    # The release would also end a later savepoint of SQLAlchemy's, without its knowledge.
+    if hasattr(native, "in_nested_transaction") and native.in_nested_transaction():
         return True
     try:
         await _execute(adapter, "release savepoint rota_work")
@@ -109,7 +113,7 @@ def session_of(value: object) -> Any:
 def _has_row(connection: Any, query: str) -> bool:
     if session_of(connection) is not None:
         connection = connection.connection()
-    if hasattr(connection, "exec_driver_sql"):
+    if hasattr(connection, "exec_driver_sql"):  # SQLAlchemy
         result = connection.exec_driver_sql(query)
         return bool(result.returns_rows and result.first())
     with closing(connection.cursor()) as cursor:
@@ -118,9 +122,9 @@ def _has_row(connection: Any, query: str) -> bool:
 
 
 async def _ahas_row(connection: Any, query: str) -> bool:
-    if hasattr(connection, "run_sync"):
+    if hasattr(connection, "run_sync"):  # SQLAlchemy
         return bool(await connection.run_sync(_has_row, query))
-    if hasattr(connection, "fetchval"):
+    if hasattr(connection, "fetchval"):  # asyncpg
         return await connection.fetchval(query) is not None
     cursor = await connection.execute(query)
     return await cursor.fetchone() is not None

@@ -59,7 +59,10 @@ def store_for_changes(
 
 
 class JoinedStore(SqlStore):
-    """It owns no connection, so it needs no closing. `loop` is the event loop of an async connection."""
+    """A store whose operations run on the caller's connection. It owns no connection, so it needs no closing.
+
+    `loop` is the event loop of an async connection.
+    """
 
     def __init__(self, store: SqlStore, connection: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> None:
         self._store = store
@@ -111,12 +114,17 @@ class _ChangingStore(JoinedStore):
         return changed
 
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
-        return self._except_running(partial(super().edit, edit, now=now, only=only), ids)[0]
+        changed, _ = self._except_running(partial(super().edit, edit, now=now, only=only), ids)
+        return changed
 
     def _except_running(
         self, change: Callable[[Sequence[str]], list[Changed]], ids: Sequence[str]
     ) -> tuple[list[Changed], list[str]]:
-        """Leave no lock on a running job: its worker would wait for that, and record no other outcome meanwhile."""
+        """Apply `change`, and return the result for each id and the ids of the running jobs that were left out.
+
+        On Postgres, a change that finds running jobs is rolled back and repeated without them. Otherwise a job's worker would
+        wait for its lock, and record no other outcome meanwhile.
+        """
         running: dict[str, Changed] = {}
 
         def attempt(_: Run) -> dict[str, Changed]:
@@ -134,11 +142,14 @@ class _ChangingStore(JoinedStore):
 
     def begin(self) -> bool:
         """Begin a transaction as any statement would, and return whether it stays open."""
-        database, dialect = self._joined, self.dialect()
+        database = self._joined
+        dialect = self.dialect()
         if database.kind == "sqlite":
             database.run_steps(lock_steps(), dialect)
-        elif not database.run_steps(dialect.may("rota_jobs"), dialect)[1]:  # type: ignore[attr-defined]
-            raise CannotJoin("the connection's role may not change Rota's tables: grant it update and delete on them")
+        else:
+            _, may_change = database.run_steps(dialect.may("rota_jobs"), dialect)  # type: ignore[attr-defined]
+            if not may_change:
+                raise CannotJoin("the connection's role may not change Rota's tables: grant it update and delete on them")
         return database.is_in_transaction()
 
     def _after_change(self, now: Micros | None) -> None:
@@ -203,13 +214,16 @@ class _JoinedDatabase:
         )
 
     def is_in_transaction(self) -> bool:
-        if isinstance(adapter := any_adapter(self._connection()), TwoWayAdapter):
+        adapter = any_adapter(self._connection())
+        if isinstance(adapter, TwoWayAdapter):
             return True
-        return (self._on_loop(adapter.aactivity) if _is_async(adapter) else adapter.activity()) is not Activity.NONE
+        activity = self._on_loop(adapter.aactivity) if _is_async(adapter) else adapter.activity()
+        return activity is not Activity.NONE
 
     def savepoint(self) -> Any:
-        """Return the innermost savepoint of a SQLAlchemy connection."""
-        return getattr(self._connection(), "get_nested_transaction", lambda: None)()
+        """Return the innermost savepoint of a SQLAlchemy connection, or `None` for another driver."""
+        connection = self._connection()
+        return connection.get_nested_transaction() if hasattr(connection, "get_nested_transaction") else None
 
     def on_connection(self, call: Callable[[], T]) -> T:
         """Make a blocking call to the connection. One of async SQLAlchemy works only in a greenlet on its loop."""
@@ -238,7 +252,10 @@ class _JoinedDatabase:
         return bool(getattr(getattr(connection, "dialect", None), "is_async", False))
 
     def _check_may_block(self) -> None:
-        if self._is_async() and (self._loop is None or self._loop is running_loop() or not self._loop.is_running()):
+        """Raise unless the connection is synchronous, or its event loop runs in another thread."""
+        if not self._is_async():
+            return
+        if self._loop is None or self._loop is running_loop() or not self._loop.is_running():
             raise ConfigError(
                 "this test's jobs are not committed yet, and a blocking call cannot reach them through their async connection: "
                 "await the async variant, such as aassert_enqueued, adrain, aenqueue or job.arefresh()"
@@ -260,7 +277,11 @@ class _Part:
         return statements[self._part]
 
     def rows(self, query: str, answers: Sequence[Sequence[Row]]) -> list[Row]:
-        return [] if self._part.start else self._dialect.rows(query, [*answers, *[[]] * (self._count - len(answers))])
+        if self._part.start:
+            return []
+        # The dialect expects a result for each statement of the query, including those that did not run.
+        padding: list[Sequence[Row]] = [[]] * (self._count - len(answers))
+        return self._dialect.rows(query, [*answers, *padding])
 
 
 def _is_async(adapter: object) -> bool:

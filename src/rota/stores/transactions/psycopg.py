@@ -135,7 +135,7 @@ class _Watch(Watch):
         self._connection = connection
 
     def has_ended(self) -> bool:
-        """A connection that is broken or busy has not ended it."""
+        """A broken or busy connection has not ended its transaction."""
         return self.transaction is not None and (
             self.transaction.ended or self._connection.info.transaction_status is TransactionStatus.IDLE
         )
@@ -190,7 +190,10 @@ class _AsyncClosing(AsyncClosing, _Commands):
 
 
 def _is_between_statements(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:
-    """Return whether a transaction is open and runs no statement, which another thread may be closing it to interrupt."""
+    """Return whether a transaction is open and runs no statement.
+
+    Another thread may close the connection in order to interrupt a statement, and that close must not wait for a query.
+    """
     return connection.info.transaction_status in (TransactionStatus.INTRANS, TransactionStatus.INERROR)
 
 

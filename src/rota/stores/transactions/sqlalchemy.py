@@ -69,7 +69,10 @@ class SqlalchemyConnection:
         if not self.native.in_transaction():
             return Activity.NONE
         raw: Any = self.native.connection.driver_connection
-        idle = not raw.in_transaction if self.system == "sqlite" else _begin_statement(self.native)[1]
+        if self.system == "sqlite":
+            idle = not raw.in_transaction
+        else:
+            _, idle = _begin_statement(self.native)  # Rota would commit only in autocommit mode, outside a transaction
         return Activity.NONE if idle else Activity.OPEN
 
     def check(self, dialect: Dialect) -> None:
@@ -91,7 +94,8 @@ class SqlalchemyConnection:
             return None
         if (transaction := open_transactions.get(connection)) is None:
             transaction = open_transactions[connection] = Uncommitted(ref(connection), _driver_in_transaction)
-            finalize(root := connection.get_transaction(), transaction.abandon)
+            root = connection.get_transaction()
+            finalize(root, transaction.abandon)
             observe(root, _Ending)
         transaction.savepoint = _observed_savepoint(connection)
         return transaction
@@ -153,7 +157,7 @@ class SqlalchemySession:
         if (root := self.native.get_transaction()) is not None:
             require(root, "_connections", library="SQLAlchemy", purpose="find the connections of an @app.transaction")
         watch = SqlalchemyConnection(connection).begin()
-        return watch and _SessionWatch(watch, self.native)
+        return None if watch is None else _SessionWatch(watch, self.native)
 
 
 def scoped(session: scoped_session[Any]) -> SqlalchemySession:
@@ -235,7 +239,12 @@ class _Watch(Watch):
 
     def late_use(self) -> Callable[[], bool]:
         reference = ref(self.connection)
-        return lambda: (connection := reference()) is not None and connection.in_transaction()
+
+        def is_used() -> bool:
+            connection = reference()
+            return connection is not None and connection.in_transaction()
+
+        return is_used
 
     def guard_cancel(self, undo: ExitStack) -> None:
         guard_cancel(self.connection.connection.driver_connection, undo)
@@ -249,7 +258,8 @@ class _Watch(Watch):
         del self.connection
 
     def _executed(self, connection: Connection, *_: object) -> None:
-        self._ended_by_statement |= _reports_idle(connection.connection.driver_connection) is True
+        if _reports_idle(connection.connection.driver_connection):
+            self._ended_by_statement = True
 
 
 class _SessionWatch(Watch):
@@ -283,7 +293,8 @@ class _SessionWatch(Watch):
         around = []
         each = None if self._session is None else self._session.get_nested_transaction()
         while each is not None:
-            around += [each] * each.nested
+            if each.nested:
+                around.append(each)
             each = each.parent
         return lambda: all(each in self._committed for each in around)
 
@@ -317,7 +328,9 @@ class _SessionWatch(Watch):
             event.remove(session, "before_commit", self._committing)
             event.remove(session, "after_commit", self._note_commit)
         self._of_connection.close()
-        self._session, self._root, self._committed = None, None, []
+        self._session = None
+        self._root = None
+        self._committed = []
 
     def _has_committed(self) -> bool:
         return self._root in self._committed
@@ -354,23 +367,19 @@ class _Ending:
     is_active: bool
 
     def commit(self) -> None:
-        if not self._is_savepoint():  # releasing a savepoint of a failed transaction raises
-            transaction = open_transactions.get(self.connection) if self.is_active else None
-            if transaction is not None and transaction.calls and transaction.is_open() and _has_failed(self.connection):
-                transaction.report_failed()
-            if transaction is not None and transaction.before_commit is not None:
-                transaction.before_commit()
-            self._drop(is_commit=True)
-            original(self).commit()
-            if transaction is not None:
-                transaction.is_committed = True
+        if self._is_savepoint():
+            _release_savepoint(self)
             return
+        transaction = open_transactions.get(self.connection) if self.is_active else None
+        if transaction is not None:
+            if transaction.calls and transaction.is_open() and _has_failed(self.connection):
+                transaction.report_failed()
+            if transaction.before_commit is not None:
+                transaction.before_commit()
+        self._drop(is_commit=True)
         original(self).commit()
-        if (transaction := open_transactions.get(self.connection)) is not None:
-            outer = _observed_savepoint(self.connection)
-            for call in transaction.calls:
-                if call.savepoint == id(self):
-                    call.savepoint = outer
+        if transaction is not None:
+            transaction.is_committed = True
 
     def rollback(self) -> None:
         self._drop()
@@ -385,10 +394,12 @@ class _Ending:
 
     def _drop(self, cause: object = DELIBERATE, *, is_commit: bool = False) -> None:
         """Forget the jobs of this transaction or savepoint."""
-        if not self.is_active or (transaction := open_transactions.get(self.connection)) is None:
+        transaction = open_transactions.get(self.connection) if self.is_active else None
+        if transaction is None:
             return
         own = [call for call in transaction.calls if not self._is_savepoint() or call.savepoint == id(self)]
-        if (lost := [call for call in own if call.is_accident(cause)]) and transaction.is_open():
+        lost = [call for call in own if call.is_accident(cause)]
+        if lost and transaction.is_open():
             report(lost)
         if not self._is_savepoint():
             transaction.end(discarded=not is_commit)
@@ -396,6 +407,16 @@ class _Ending:
             return
         for call in own:
             transaction.calls.remove(call)
+
+
+def _release_savepoint(savepoint: _Ending) -> None:
+    """Release a savepoint and pass its jobs to the enclosing one. If the transaction has failed, the release itself raises."""
+    original(savepoint).commit()
+    if (transaction := open_transactions.get(savepoint.connection)) is not None:
+        outer = _observed_savepoint(savepoint.connection)
+        for call in transaction.calls:
+            if call.savepoint == id(savepoint):
+                call.savepoint = outer
 
 
 class _Aborting:
@@ -414,7 +435,7 @@ class _Aborting:
 
 class _AsyncClosing:
     def close(self) -> Coroutine[Any, Any, None]:
-        """No coroutine function: `async with` calls it in the caller's task, and awaits the result in another."""
+        """Read the cause at once: `async with` calls this in the caller's task, and awaits the result in another task."""
         return _closed(original(self).close(), close_cause())
 
 
@@ -428,7 +449,9 @@ async def _closed(closing: Awaitable[None], cause: object) -> None:
 
 def _connections_of(transaction: SessionTransaction | None) -> set[Connection]:
     """SQLAlchemy has no public list, and its events would miss a connection that was used before the function's `yield`."""
-    return set() if transaction is None else {entry[0] for entry in list(transaction._connections.values())}
+    if transaction is None:
+        return set()
+    return {connection for connection, *_ in list(transaction._connections.values())}
 
 
 def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refuse, undo: ExitStack) -> bool:
@@ -542,8 +565,11 @@ def _begin_statement(connection: Connection) -> tuple[str | None, bool]:
         if is_from(raw, "aiosqlite") and not raw.in_transaction:  # type: ignore[union-attr]
             require_autocommit_access(raw, "_conn")
         return begin_statement(raw, autocommit_mode(getattr(raw, "_conn", raw)))  # type: ignore[arg-type]  # sqlite3, or aiosqlite
-    commits = _is_autocommit(connection) and (connection.dialect.name != "postgresql" or _idle(connection, raw))
-    return "begin" if commits else None, commits
+    if not _is_autocommit(connection):
+        return None, False
+    if connection.dialect.name == "postgresql" and not _idle(connection, raw):  # plain SQL has begun a transaction
+        return None, False
+    return "begin", True
 
 
 def _is_autocommit(connection: Connection) -> bool:
@@ -566,7 +592,10 @@ def _idle(connection: Connection, raw: object) -> bool:
     try:
         connection.exec_driver_sql("savepoint rota_idle")
     except DBAPIError as error:
-        if error.orig is None or postgres_error_details(error.orig)[0] != _NO_ACTIVE_TRANSACTION:
+        if error.orig is None:
+            raise
+        state, _ = postgres_error_details(error.orig)
+        if state != _NO_ACTIVE_TRANSACTION:
             raise
         return True
     connection.exec_driver_sql("release savepoint rota_idle")
@@ -574,7 +603,8 @@ def _idle(connection: Connection, raw: object) -> bool:
 
 
 def _reports_idle(raw: object) -> bool | None:
-    if hasattr(raw, "is_in_transaction"):
+    """Return whether the driver's connection is outside a transaction, or `None` if the driver does not show that."""
+    if hasattr(raw, "is_in_transaction"):  # asyncpg
         return not raw.is_in_transaction()
     status = getattr(getattr(raw, "info", None), "transaction_status", None)
-    return None if status is None else int(status) == 0
+    return None if status is None else int(status) == 0  # libpq's PQTRANS_IDLE

@@ -82,7 +82,7 @@ class _Watch(Watch):
     """
 
     def late_use(self) -> Callable[[], bool]:
-        connection: Any = self.transaction and self.transaction.connection()
+        connection: Any = None if self.transaction is None else self.transaction.connection()
 
         def is_used() -> bool:
             trace = _traces.get(id(connection))
@@ -192,7 +192,7 @@ def begin_statement(connection: Connection, mode: int) -> tuple[str | None, bool
     """Return the statement that begins a transaction (`None` if one is open), and whether Rota must also commit it."""
     if connection.in_transaction:
         return None, False
-    commits = connection.isolation_level is None if mode == LEGACY_CONTROL else bool(mode)
+    commits = (connection.isolation_level is None) if mode == LEGACY_CONTROL else bool(mode)
     if commits:
         return "begin immediate", True
     return f"begin {connection.isolation_level or ''}", False

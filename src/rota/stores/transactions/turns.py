@@ -44,7 +44,10 @@ class Turn:
                 )
             queue.append(self)
         waited_for = None
-        while (first := queue[0]) not in (self, waited_for):
+        while True:
+            first = queue[0]
+            if first is self or first is waited_for:  # it is this transaction's turn, or the wait for `first` timed out
+                return
             waited_for = first
             if sleep is None:
                 woken.wait(_MAX_WAIT)

@@ -120,7 +120,10 @@ class Uncommitted:
 
     def is_open(self) -> bool:
         """Return whether the transaction may still be open. If the driver hid the end, a later transaction counts too."""
-        if self.ended or self._pid != os.getpid() or (connection := self.connection()) is None:
+        if self.ended or self._pid != os.getpid():
+            return False
+        connection = self.connection()
+        if connection is None:
             return False
         with suppress(Exception):  # each driver has its own error for a closed connection
             return self._is_open(connection)
@@ -143,7 +146,8 @@ class Uncommitted:
             _watch_flask()
 
     def end(self, *, discarded: bool = False) -> None:
-        self.is_discarded |= discarded and not self.ended
+        if discarded and not self.ended:
+            self.is_discarded = True
         self.ended = True
         self.calls.clear()
 
@@ -162,7 +166,7 @@ class Uncommitted:
         """Return which of the remembered jobs the connection sees, and which links with the remembered names."""
         ids = [call.id for call in self.calls if call.link is None]
         jobs = yield "get", {"ids": ids}
-        seen: set[Stored] = {(row[0], None, 0) for row in jobs}
+        seen: set[Stored] = {(id, None, 0) for id, *_ in jobs}
         for job, link in {(call.id, call.link) for call in self.calls if call.link is not None}:
             links = yield "wait_links", {"job_id": job, "name": link}
             seen.update((job, link, number) for number, _ in links)
@@ -216,7 +220,10 @@ def close_cause() -> object:
 def _handled_exceptions() -> tuple[object, ...]:
     found: list[object] = []
     error = sys.exception()
-    while error is not None and (identity := _identity(error)) not in found:
+    while error is not None:
+        identity = _identity(error)
+        if identity in found:  # the chain has a cycle
+            break
         found.append(identity)
         error = error.__context__
     return tuple(found)
@@ -229,10 +236,12 @@ def _identity(error: BaseException) -> object:
     same address, so the value includes where the exception was caught.
     """
     traceback = error.__traceback__
-    return id(error), type(error), traceback and (id(traceback.tb_frame), traceback.tb_lasti)
+    caught_at = None if traceback is None else (id(traceback.tb_frame), traceback.tb_lasti)
+    return id(error), type(error), caught_at
 
 
 def _calling_line() -> str:
+    """Return the file and line of the innermost frame that is outside `_LIBRARIES`."""
     frame = sys._getframe(1)
     while frame.f_back is not None and str(frame.f_globals.get("__name__")).partition(".")[0] in _LIBRARIES:
         frame = frame.f_back

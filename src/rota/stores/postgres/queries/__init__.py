@@ -65,13 +65,14 @@ class Query:
         self._writers = [(name, _WRITERS.get(_type(name))) for name in self.names]
 
     def values(self, params: Params) -> list[bytes | None]:
-        """Return the encoded parameters, in order."""
+        """Return the encoded parameters, in order. A value without a writer, such as a number, is sent as its `str`."""
         return [
             None if (value := params[name]) is None else write(value) if write else str(value).encode()
             for name, write in self._writers
         ]
 
     def _numbered(self, found: re.Match[str]) -> str:
+        """Return the SQL for one `:name`. A null `:now` reads the server's clock, and `in :name` takes an array."""
         name = found[1]
         if name not in self.names:
             self.names.append(name)
@@ -98,7 +99,8 @@ class Queries:
         if query is None:
             source = jit.QUERIES.get(name) or queries.load("postgres")[name]
             text = source.replace(":channel", f"'{self.channel}'").replace(":notifies", str(self._notify).lower())
-            query = self._cache[name] = Query(name, text, self.qualify)
+            query = Query(name, text, self.qualify)
+            self._cache[name] = query
         return query
 
     def table(self, name: str) -> str:

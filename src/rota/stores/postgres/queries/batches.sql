@@ -28,7 +28,7 @@ returning case
     ) then 0
     else (
         select count(pg_notify(channel, ''))
-        from (select queue, (state = 'queued')::integer as jobs, case when state = 'scheduled' then due - :now end as timer_in) as a
+        from ({inserted_arrival}) as a
         cross join {channels_to_wake}
         where :notifies
     )

@@ -22,20 +22,44 @@ select id from rota_history where id in :ids and halt and state || '' = 'failed'
 select 1 from pg_sleep(case when exists (select 1 from rota_jobs where id in :ids) then 0.005 else 0 end)
 where exists (select 1 from rota_jobs where id in :ids)
 
+-- fragment: given_link.job
+-- The fields of a `link` of `put_links`. All but the last are the same in `load_links`.
+(link ->> 0)::uuid
+
+-- fragment: given_link.name
+link ->> 1
+
+-- fragment: given_link.n
+(link ->> 2)::integer
+
+-- fragment: given_link.parent
+(link ->> 3)::uuid
+
+-- fragment: given_link.is_strict
+(link ->> 4)::boolean
+
+-- fragment: given_link.output
+(link ->> 5)::boolean
+
+-- fragment: given_link.awaited
+(link ->> 6)::boolean
+
 -- name: put_links
 -- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. A link
 -- whose parent is gone keeps the outcome that it had. With `count`, one that has ended and cancels nothing is counted.
 insert into rota_links as l (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
-select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
-       case when (link ->> 6)::boolean and (h.state is null or (link ->> 2)::integer = 0) then 'open'
-            when (link ->> 2)::integer = 0 and {is_halted} then 'new'
-            when (select true from rota_jobs where id = (link ->> 3)::uuid) then 'new'
-            when :count and (link ->> 2)::integer > 0
-                 and (h.state = 'succeeded' or (h.state is not null and not (link ->> 4)::boolean)) then 'counted'
+select {given_link.job}, {given_link.name}, {given_link.n}, {given_link.parent}, {given_link.is_strict}, {given_link.output},
+       case when {given_link.awaited} and (h.state is null or {given_link.n} = 0) then 'open'
+            when {given_link.n} = 0 and {is_halted} then 'new'
+            when (select true from rota_jobs where id = {given_link.parent}) then 'new'
+            when :count and {given_link.n} > 0
+                 and (h.state = 'succeeded' or (h.state is not null and not {given_link.is_strict})) then 'counted'
             else 'ended' end,
-       h.state, case when h.state <> 'succeeded' then h.reason end, case when (link ->> 5)::boolean then h.result end
+       h.state,
+       case when h.state <> 'succeeded' then h.reason end,
+       case when {given_link.output} then h.result end
 from jsonb_array_elements(:entries) as link
-left join lateral (select state, reason, result, halt from rota_history where id = (link ->> 3)::uuid offset 0) as h on true
+left join lateral (select state, reason, result, halt from rota_history where id = {given_link.parent} offset 0) as h on true
 on conflict (job, name, n) do update
 set parent = excluded.parent, stage = excluded.stage,
     outcome = case when excluded.stage in ('new', 'open') then null else coalesce(excluded.outcome, l.outcome) end,
@@ -88,6 +112,7 @@ select current_setting('transaction_isolation'),
                 select count(pg_advisory_xact_lock(key))
                 from (select distinct hashtextextended(name, scope) as key from unnest(:names) as name order by 1) as sorted
             ) end
+-- The id of the table's row type keeps the locks of stores in different schemas apart.
 from (select pg_typeof(null::rota_jobs)::oid::integer as scope) as store
 
 -- name: last_tickets
@@ -108,27 +133,30 @@ where id in :ids
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
 {insert_kept}
        id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> {end.state}, 'succeeded'),
-           (:entries -> (id::text)) ->> {end.reason},
-       (:entries -> (id::text)) ->> {end.result}
+       (:entries -> (id::text)) ->> {end.reason}, (:entries -> (id::text)) ->> {end.result}
 from rota_jobs as j
 where id = any(array(select parent from rota_links where parent in :ids and n > 0))
-  and worker = :worker and claim = ((:ends -> (id::text)) ->> {end.claim})::integer
+  and worker = :worker and claim = ({end_of_job} ->> {end.claim})::integer
 {replace_kept}
+
+-- fragment: end_of_parent
+-- The `End` of a link's parent, or null.
+(:entries -> (parent::text))
 
 -- name: end_dropped_links
 -- Give the links whose parents `drop` has just deleted their outcomes: an `End` by id, unless
 -- the job succeeded without a result.
 update rota_links
-set outcome = coalesce((:entries -> (parent::text)) ->> {end.state}, 'succeeded'),
-    reason = case when (:entries -> (parent::text)) ->> {end.state} <> 'succeeded'
-           then (:entries -> (parent::text)) ->> {end.reason} end,
-    result = case when output then (:entries -> (parent::text)) ->> {end.result} end
+set outcome = coalesce({end_of_parent} ->> {end.state}, 'succeeded'),
+    reason = case when {end_of_parent} ->> {end.state} <> 'succeeded'
+                  then {end_of_parent} ->> {end.reason} end,
+    result = case when output then {end_of_parent} ->> {end.result} end
 where parent in :ids and stage || '' = 'ended' and outcome is null
 
 -- name: load_links
 -- Import links: [job, name, n, parent, strict, output, outcome, result, reason, arrival, stage, position].
 insert into rota_links (job, name, n, parent, is_strict, output, outcome, result, reason, arrival, stage, position)
-select (link ->> 0)::uuid, link ->> 1, (link ->> 2)::integer, (link ->> 3)::uuid, (link ->> 4)::boolean, (link ->> 5)::boolean,
+select {given_link.job}, {given_link.name}, {given_link.n}, {given_link.parent}, {given_link.is_strict}, {given_link.output},
        link ->> 6, link ->> 7, link ->> 8, (link ->> 9)::bigint, link ->> 10, (link ->> 11)::bigint
 from jsonb_array_elements(:entries) as link
 

@@ -4,8 +4,13 @@
 -- scan. The data for each row of a batch is looked up by id in one jsonb parameter. Frequent queries use cached, index-scan
 -- plans (see `PlanMode` in pool.py); searches, counts and pruning are planned on every execution. If many rows need the clock,
 -- it is read in a subquery, which is evaluated once.
+--
+-- Three idioms steer the planner, here and in the other files. `offset 0` keeps a subquery from being flattened into a join.
+-- `(select true from …)` stays one index lookup per row, whereas `exists` may become a join. An expression such as `state || ''`
+-- or `look_at + 0` keeps the planner from choosing an index on that column.
 
 -- fragment: each_job
+-- The jobs of a batch, each as a JSON array of its fields.
 jsonb_array_elements(:jobs) as job
 
 -- name: insert
@@ -22,12 +27,19 @@ select (select count(*) from arrived),
             then (select json_agg(id)::text from arrived) end,
        ({wake_for_arrived} where :notifies)
 
+-- fragment: alike_due
+-- The due time of all jobs of `insert_alike`.
+(select coalesce(:run_at, :now + :delay))
+
+-- fragment: alike_state
+(select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end)
+
 -- name: insert_alike
 -- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id.
 with arrived as (
     insert into rota_jobs ({plain_columns})
-    select job.key::uuid, :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
-           (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
+    select job.key::uuid, :task, :queue, job.value, :priority, {alike_due},
+           {alike_state},
            :max_attempts, :key_waiting, (select :now), :context
     from jsonb_each_text(:jobs) as job
     where (select true from rota_history where id = job.key::uuid) is null
@@ -56,8 +68,8 @@ with arrived as (
 with arrived as (
     insert into rota_jobs ({plain_columns})
     select case when (select true from rota_history where id = job.key::uuid) is null then job.key::uuid end,
-           :task, :queue, job.value, :priority, (select coalesce(:run_at, :now + :delay)),
-           (select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end),
+           :task, :queue, job.value, :priority, {alike_due},
+           {alike_state},
            :max_attempts, :key_waiting, (select :now), :context
     from jsonb_each_text(:jobs) as job
     returning {arrival_columns}
@@ -68,26 +80,46 @@ with arrived as (
 -- Delete the jobs that an insert of this transaction reported as added.
 delete from rota_jobs where id = any(array(select value::uuid from jsonb_array_elements_text(:jobs)))
 
+-- fragment: compared.id
+-- The fields of a `job` of `compare`.
+job ->> 0
+
+-- fragment: compared.task
+job ->> 1
+
+-- fragment: compared.args
+job ->> 2
+
+-- fragment: compared.key
+job ->> 3
+
+-- fragment: compared.context
+job ->> 4
+
 -- name: compare
 -- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
 -- A key that lasts until the job starts is gone after the first claim.
-select job ->> 0,
-       task = job ->> 1 and args = job ->> 2 and context is not distinct from job ->> 4
-       and (key is not distinct from job ->> 3 or (key is null and key_waiting and claim > 0))
+select {compared.id},
+       task = {compared.task} and args = {compared.args} and context is not distinct from {compared.context}
+       and (key is not distinct from {compared.key} or (key is null and key_waiting and claim > 0))
 from jsonb_array_elements(:jobs) as job
 cross join lateral (
-    select task, args, key, key_waiting, claim, context from rota_jobs where id = (job ->> 0)::uuid
+    select task, args, key, key_waiting, claim, context from rota_jobs where id = ({compared.id})::uuid
     union all
-    select task, args, key, key_waiting, claim, context from rota_history where id = (job ->> 0)::uuid
+    select task, args, key, key_waiting, claim, context from rota_history where id = ({compared.id})::uuid
     offset 0
 ) as stored
+
+-- fragment: inserted_arrival
+-- The job that was just inserted, as a row for `channels_to_wake`.
+select queue, (state = 'queued')::integer as jobs, case when state = 'scheduled' then due - :now end as timer_in
 
 -- name: insert_one
 -- Insert a job, unless its id or key is taken, and wake workers for it. Costs half as much as a batch of one.
 {insert_one}
 returning (
     select count(pg_notify(channel, {payload}))
-    from (select queue, (state = 'queued')::integer as jobs, case when state = 'scheduled' then due - :now end as timer_in) as a
+    from ({inserted_arrival}) as a
     cross join {channels_to_wake}
     where :notifies
 )
@@ -159,6 +191,14 @@ expires_at - (select :now)
 -- fragment: claimed.spared
 coalesce(spared, 0) as spared
 
+-- fragment: set_durability
+-- Always true. Unless the claim is `durable`, it has the side effect that the commit does not wait for the disk.
+(select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+
+-- fragment: lock_registered_worker
+-- Whether the worker is registered. Its row is locked, so that a claim and a rescue cannot overlap.
+(select true from rota_workers where id = :worker for key share)
+
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
 -- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
@@ -213,7 +253,7 @@ where id = any(array(
     )
     {ids_within_max_bytes}
 ))
-and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+and {set_durability}
 returning {claimed_columns}
 
 -- name: lock_completed
@@ -227,9 +267,13 @@ from (
     for update
 ) as locked
 
+-- fragment: end_of_job
+-- The `End` of the job in the current row, as a JSON array.
+(:ends -> (id::text))
+
 -- fragment: current_claims
 -- Whether a job's claim is current. `:ends` has an `End` by id.
-id in :ids and worker = :worker and claim = ((:ends -> (id::text)) ->> {end.claim})::integer
+id in :ids and worker = :worker and claim = ({end_of_job} ->> {end.claim})::integer
 
 -- name: succeed
 -- Move succeeded jobs to `rota_history`, if their claim is current.
@@ -255,7 +299,7 @@ select id from done
 -- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
 with done as (
     delete from rota_jobs
-    where {current_claims} and (halt or (:ends -> (id::text)) ->> {end.only_halting} is null)
+    where {current_claims} and (halt or {end_of_job} ->> {end.only_halting} is null)
     returning *, :ends -> (id::text) as entry
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
@@ -268,10 +312,12 @@ from done as j
 returning id
 
 -- fragment: listens
-(:ends -> (id::text)) ->> {end.listens} = 'true'
+-- Whether the job's run ended in order to wait for a signal or message.
+{end_of_job} ->> {end.listens} = 'true'
 
 -- fragment: parks
-((:ends -> (id::text)) ->> {end.parked} = 'true' and (waits > 0 or {listens}))
+-- Whether the job is parked and still has something to wait for.
+({end_of_job} ->> {end.parked} = 'true' and (waits > 0 or {listens}))
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
@@ -286,27 +332,29 @@ with owned as materialized (
 ), requeued as (
     update rota_jobs
     set state = case when woken and {listens} then 'queued'
-                     when ((:ends -> (id::text)) ->> {end.wait})::bigint > 0 or {parks} then 'scheduled' else 'queued' end,
+                     when ({end_of_job} ->> {end.wait})::bigint > 0 or {parks} then 'scheduled'
+                     else 'queued' end,
         due = case when woken and {listens} then :now
                    when {parks} then :never
-                   else coalesce(:now + ((:ends -> (id::text)) ->> {end.wait})::bigint, due) end,
-        not_before = :now + ((:ends -> (id::text)) ->> {end.own_wait})::bigint,
+                   else coalesce(:now + ({end_of_job} ->> {end.wait})::bigint, due) end,
+        not_before = :now + ({end_of_job} ->> {end.own_wait})::bigint,
         listening = nullif({listens}, false),
         woken = null,
-        reason = (:ends -> (id::text)) ->> {end.reason},
-        excused = excused + ((:ends -> (id::text)) ->> {end.excused})::integer,
-        spared = case when (:ends -> (id::text)) ->> {end.cause} = 'call_failed' then coalesce(spared, 0) + 1 else spared end,
-        looks = ((:ends -> (id::text)) ->> {end.looks})::integer,
-        expires_at = case when (:ends -> (id::text)) ->> {end.outcome} = 'released'
-           and (:ends -> (id::text)) ->> {end.took} = '0' then expires_at end,
-        at_most_once = case when (:ends -> (id::text)) ->> {end.keeps_start} = 'true' then at_most_once end,
+        reason = {end_of_job} ->> {end.reason},
+        excused = excused + ({end_of_job} ->> {end.excused})::integer,
+        spared = case when {end_of_job} ->> {end.cause} = 'call_failed' then coalesce(spared, 0) + 1 else spared end,
+        looks = ({end_of_job} ->> {end.looks})::integer,
+        -- Only a job that was released before it ran can still expire.
+        expires_at = case when {end_of_job} ->> {end.outcome} = 'released' and {end_of_job} ->> {end.took} = '0'
+                          then expires_at end,
+        at_most_once = case when {end_of_job} ->> {end.keeps_start} = 'true' then at_most_once end,
         worker = null,
         claimed_at = null
     where id = any(array(select id from owned where not cancelling))
 ), cancelled as (
     delete from rota_jobs where id = any(array(select id from owned where cancelling)) returning *
 ), kept as (
-    {insert_finished} 'cancelled', due, :now, ((:ends -> (id::text)) ->> {end.took})::bigint, null, 'cancelled while running'
+    {insert_finished} 'cancelled', due, :now, ({end_of_job} ->> {end.took})::bigint, null, 'cancelled while running'
     from cancelled as j
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
@@ -385,6 +433,8 @@ delete from rota_history where id = any(array(select id from requeued)) returnin
 state
 
 -- fragment: is_recent
+-- Whether a job was created in the last `span`. An id begins with its creation time in milliseconds, so the first condition
+-- lets the primary key narrow the search, with a margin of five seconds.
 id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
 
 -- name: tables
@@ -500,7 +550,12 @@ begin isolation level read committed
 -- Commit it.
 commit
 
+-- fragment: tasks_of_worker
+-- An array of the tasks that the worker knows.
+array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)
+
 -- fragment: partition_is_due
+-- Whether the partition `r` is due for a recheck, and the worker knows its limit or the task of one of its held jobs.
 look_at <= :now
   and (
       name in :names
@@ -508,7 +563,7 @@ look_at <= :now
           select true
           from rota_jobs
           where state = 'held' and held_limit = r.name and held_key = r.key
-            and task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker))
+            and task = any({tasks_of_worker})
           limit 1
       )
   )
@@ -553,6 +608,7 @@ select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::in
 ) as permit_row
 
 -- fragment: is_permit_of_r
+-- Whether a permit row belongs to the partition `r`.
 name collate "C" = r.name and key collate "C" = r.key
 
 -- fragment: newest_permit_row
@@ -566,6 +622,7 @@ greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000):
 {has_held_job}
 
 -- fragment: has_held_job
+-- True if the partition `part`, [name, key, …], holds a job, and otherwise null.
 (select true from rota_jobs where state = 'held' and held_limit = part ->> 0 and held_key = part ->> 1 limit 1)
 
 -- fragment: is_unsurveyed
@@ -573,13 +630,15 @@ greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000):
 true
 
 -- fragment: is_known_task
-(:worker is null or task = any(array(select jsonb_array_elements_text(tasks::jsonb) from rota_workers where id = :worker)))
+-- Whether a job's task is not in `skip` and, if a worker is given, known to that worker.
+(:worker is null or task = any({tasks_of_worker}))
 and {is_not_skipped}
 
 -- fragment: is_not_skipped
 task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
 
 -- fragment: first_held
+-- The first `many` held jobs of the partition and queue `hop`.
 select id
 from rota_jobs
 where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_known_task}
@@ -605,9 +664,11 @@ with recursive hop (name, key, queue) as (
 )
 
 -- fragment: released
+-- The ids of the held jobs to requeue, locked. `held_ranges.sql` has the other form.
 {released_by_hop}
 
 -- fragment: released_by_hop
+-- The second part uses a weaker lock, and so also finds the jobs that `lock_holder` has locked.
 select first.id
 from hop
 cross join lateral (
@@ -617,6 +678,7 @@ cross join lateral (
 ) as first
 
 -- fragment: partition_is_idle
+-- Whether the partition `r` has no held jobs, no state to keep, no cooldown and no permit in use.
 look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now
@@ -630,9 +692,13 @@ look_at is null
   and not exists (select 1 from rota_tallies as t where t.name = r.name and t.key = r.key)
 
 -- fragment: job_size
+-- A job's approximate size in bytes, with its attempts and logs.
 500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
-    select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0)) from rota_attempts where job = id
-), 0)::bigint + coalesce((select sum(octet_length(data)) from rota_logs where job = id), 0)::bigint
+    select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0))
+    from rota_attempts
+    where job = id
+), 0)::bigint
++ coalesce((select sum(octet_length(data)) from rota_logs where job = id), 0)::bigint
 
 -- fragment: held_by
 -- The limit and key of the partition that holds an imported job.

@@ -14,6 +14,7 @@ lateral (select * from rota_keys where task = e.task and key = e.key offset 0) a
 ctid = any(array(select ctid from rota_keys where expires_at <= :now order by expires_at limit :limit for update skip locked))
 
 -- fragment: request_has_job
+-- Whether one of the `jobs` that a key's row lists still exists, finished or not.
 exists (
     select from jsonb_array_elements_text(jobs::jsonb) as e (id)
     where (select 1 from rota_jobs as j where j.id = e.id::uuid) is not null

@@ -6,11 +6,21 @@ select s.data
 from jsonb_array_elements(:entries) as entry
 cross join lateral (select data from rota_stored_schedules where task = entry ->> 0 and name = entry ->> 1 offset 0) as s
 
+-- fragment: swapped.next_at
+-- The values that `swap_stored_schedules` writes.
+(found.entry ->> 3)::bigint
+
+-- fragment: swapped.new_revision
+found.entry ->> 4
+
+-- fragment: swapped.data
+found.entry ->> 5
+
 -- name: swap_stored_schedules
 -- Update the schedules that still have their revision, and return the new ones: [task, name, revision, next run, new revision,
 -- data]. It skips those that are locked, which a caller's transaction may keep for long.
 update rota_stored_schedules as s
-set next_at = (found.entry ->> 3)::bigint, revision = found.entry ->> 4, data = found.entry ->> 5
+set next_at = {swapped.next_at}, revision = {swapped.new_revision}, data = {swapped.data}
 from (
     select entry
     from jsonb_array_elements(:entries) as entry

@@ -69,6 +69,7 @@ collate "C" ~
 count(*), min(id::text collate "C"), max(id::text collate "C"), string_agg(id::text, ',') filter (where matches)
 
 -- fragment: owner
+-- The first 200 characters of `rota.user` in a job's context.
 left(substring(context collate "C" from '^.*"rota[.]user":"([^"]*)"'), 200)
 
 -- fragment: newest_owned

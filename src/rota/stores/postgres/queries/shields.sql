@@ -7,6 +7,7 @@
 (shielded_claim is not distinct from claim and worker is not null)
 
 -- fragment: link_is_unshielded
+-- Whether settling a link would change no shielded job. A new link changes its parent, and an ended one its own job.
 (select {is_shielded} from rota_jobs where id = case stage when 'new' then parent when 'ended' then job end) is not true
 
 -- name: shield_jobs

@@ -4,13 +4,14 @@
 -- jobs wake only as many workers as they need, and none while all are busy. `:notifies` is the store's option `notify`.
 -- The function `rota_enqueue` has its own copy of these rules.
 
--- fragment: leased_idle
--- The idle workers that have a lease. That index skips the versions of their rows that an old snapshot keeps.
-rota_workers where asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
+-- fragment: is_leased_idle
+-- Whether a worker is idle and has a lease. That index skips the versions of its row that an old snapshot keeps.
+asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
 
 -- fragment: any_idle
+-- Whether a worker is idle. The first test is the cheap one, and the second also finds a worker whose lease has expired.
 (
-    (select true from {leased_idle} order by lease_until desc limit 1) is not null
+    (select true from rota_workers where {is_leased_idle} order by lease_until desc limit 1) is not null
     or exists (select 1 from rota_workers where asleep)
 )
 
@@ -23,7 +24,21 @@ select pg_notify(:channel, '') where {any_idle}
 3
 
 -- fragment: serves_queue
+-- Whether a worker serves `a.queue`: it lists that queue or, if it lists none, does not exclude it.
 coalesce(queues::jsonb ? a.queue, not (excluded::jsonb ? a.queue), true)
+
+-- fragment: one_channel_per_job
+-- The channels of one serving worker per due job, from a random one on. The array is doubled so that the slice can wrap around.
+(serving || serving)[floor(chance * servers)::integer + 1 : floor(chance * servers)::integer + least(a.jobs, servers)]
+
+-- fragment: standby_channels
+-- The channels that put workers on standby, if the jobs wake some of the serving workers but not all.
+case when a.jobs between 1 and servers - 1
+     then case when mixed then array[:channel || '_standby'] else standby[1 : {few}] end end
+
+-- fragment: timekeeper_channels
+-- The timekeepers' channels, if their polls might find the timer too late.
+case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
 
 -- fragment: channels_to_wake
 -- The channels to notify, as `channel`, for a row `a` with a `queue`, its number of newly due `jobs`, and `timer_in`, the time
@@ -43,17 +58,18 @@ lateral (
     from (
         select wake_channel, poll,
                wake_channel is not null and {serves_queue} as serves
-        from (select wake_channel, poll, queues, excluded from {leased_idle} order by lease_until offset 0) as leased
+        from (select wake_channel, poll, queues, excluded
+              from rota_workers
+              where {is_leased_idle}
+              order by lease_until
+              offset 0) as leased
         order by wake_channel collate "C" desc
     ) as ordered
 ) as w
 cross join unnest(
     case when idle = 0 then (select array[:channel] from rota_workers where asleep limit 1)
          when unaddressable or (mixed and a.timer_in is not null) then array[:channel]
-         else (serving || serving)[floor(chance * servers)::integer + 1 : floor(chance * servers)::integer + least(a.jobs, servers)]
-              || case when a.jobs between 1 and servers - 1
-                      then case when mixed then array[:channel || '_standby'] else standby[1 : {few}] end end
-              || case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
+         else {one_channel_per_job} || {standby_channels} || {timekeeper_channels}
     end
 ) as channel
 
@@ -80,7 +96,9 @@ select count(pg_notify(channel, {payload})) from ({arrivals}) as a cross join {c
 select count(pg_notify(channel, ''))
 from (
     select queue, timer_in,
-           jobs - (select count(*) from {leased_idle} and wake_channel = :claimant and {serves_queue}) as jobs
+           jobs - (select count(*)
+                   from rota_workers
+                   where {is_leased_idle} and wake_channel = :claimant and {serves_queue}) as jobs
     from ({arrivals}) as a
     offset 0
 ) as a
@@ -91,7 +109,8 @@ cross join {channels_to_wake}
 select count(*) < {few}
 from (
     select 1
-    from {leased_idle} and :wake_channel is not null and poll is not null and wake_channel collate "C" > :wake_channel
+    from rota_workers
+    where {is_leased_idle} and :wake_channel is not null and poll is not null and wake_channel collate "C" > :wake_channel
     order by lease_until
     limit {few}
 ) as newer

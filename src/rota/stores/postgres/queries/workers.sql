@@ -1,12 +1,19 @@
 -- Postgres's queries for workers and their leases.
 
+-- fragment: start_entry.claim
+-- The fields of a job's entry in `record_starts`.
+((:entries -> (id::text)) ->> 0)::integer
+
+-- fragment: start_entry.at_most_once
+((:entries -> (id::text)) ->> 1)::boolean
+
 -- name: record_starts
 -- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
 -- at most once stays. Returns the claim under which each job started.
 update rota_jobs
 set started = case when at_most_once then started else claim end,
-    at_most_once = at_most_once or ((:entries -> (id::text)) ->> 1)::boolean
-where id in :ids and worker = :worker and claim = ((:entries -> (id::text)) ->> 0)::integer
+    at_most_once = at_most_once or {start_entry.at_most_once}
+where id in :ids and worker = :worker and claim = {start_entry.claim}
 returning id, claim, started
 
 -- name: expired_workers

@@ -28,10 +28,12 @@ rounds (wanted, seen, ids, queues) as (
             ) as j
             limit n.wanted
         ), leading_queues as materialized (
+            -- The queues whose heads are not after the last job of that sample. Priorities descend, so they swap sides.
             select h.*
             from (select * from first_sample order by priority, due desc, id desc limit 1) as b
             join (select * from heads limit n.wanted) as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
         ), bound as materialized (
+            -- The last of the first `wanted` jobs of both samples.
             select *
             from (
                 select * from first_sample
@@ -82,10 +84,10 @@ with recursive
 {merged_queues}
 update rota_jobs set {set_claimed}
 where id = any(array(
-    with listed as (select * from merged where (select true from rota_workers where id = :worker for key share))
+    with listed as (select * from merged where {lock_registered_worker})
     {ids_within_max_bytes}
 ))
-and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+and {set_durability}
 returning {claimed_columns}
 
 -- name: candidates_merged
@@ -118,28 +120,39 @@ union all
  order by priority desc, due, id
  limit n.wanted)
 
+-- fragment: position.priority
+-- The fields of `last`, the position of a queue in `positions`.
+(last ->> 0)::bigint
+
+-- fragment: position.due
+(last ->> 1)::bigint
+
+-- fragment: position.id
+(last ->> 2)::uuid
+
 -- fragment: queue_heads
 -- The first job of each queue.
 select q.name as queue, head.*
 from unnest(:queues) as q (name)
 cross join lateral (select :positions -> q.name as last offset 0) as p
 cross join lateral (
+    -- A higher priority than the position's comes first. Without a position, the bound is below every priority.
     (select priority, due, id
      from rota_jobs
-     where queue = q.name and state = 'queued' and worker is null and priority > coalesce((last ->> 0)::bigint, -4294967296)
+     where queue = q.name and state = 'queued' and worker is null and priority > coalesce({position.priority}, -4294967296)
      order by priority desc, due, id
      limit 1)
     union all
     (select priority, due, id
      from rota_jobs
      where last is not null and queue = q.name and state = 'queued' and worker is null
-       and priority = (last ->> 0)::bigint and (due, id) > ((last ->> 1)::bigint, (last ->> 2)::uuid)
+       and priority = {position.priority} and (due, id) > ({position.due}, {position.id})
      order by due, id
      limit 1)
     union all
     (select priority, due, id
      from rota_jobs
-     where last is not null and queue = q.name and state = 'queued' and worker is null and priority < (last ->> 0)::bigint
+     where last is not null and queue = q.name and state = 'queued' and worker is null and priority < {position.priority}
      order by priority desc, due, id
      limit 1)
     limit 1

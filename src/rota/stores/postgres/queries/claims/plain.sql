@@ -1,6 +1,7 @@
 -- Postgres's queries for claims of plain jobs. Each claim query has a second form, whose name begins with `plain_`.
 
 -- fragment: first_jobs
+-- The jobs in `listed`, with the columns that show whether they are plain.
 select job.*
 from listed
 cross join lateral (select task, queue, priority, fair, held_limit from rota_jobs where id = listed.id offset 0) as job

@@ -18,6 +18,7 @@ select coalesce(greatest(
 from pg_stat_activity
 
 -- fragment: server
+-- Identifies one run of the server: its start time and its first background process, which a crash recovery replaces.
 concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (where usesysid is null and datid is null))
 
 -- name: survey
@@ -40,6 +41,7 @@ select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
 ), ({held_survey})
 
 -- fragment: is_surveyed
+-- Whether a job's task is not among those that `skip` lists for the queue of the range `r`.
 task <> all(array(select jsonb_array_elements_text((:skip)::jsonb -> r.queue)))
 
 -- fragment: ranges
@@ -87,15 +89,19 @@ from (
 where covered is null or last > covered
 
 -- fragment: range_columns
+-- The columns of the range `r`, which is a JSON array.
 r ->> 0 as queue, (r ->> 1)::integer as priority, (r ->> 2)::bigint as due, (r ->> 3)::uuid as id, (r ->> 4)::bigint as last
 
 -- fragment: range_after_covered
+-- The columns of a range without its beginning, if earlier ranges cover that up to the due time `covered`.
 queue, priority, greatest(due, covered + 1) as due, case when due <= covered then {no_id} else id end as id, last
 
 -- fragment: magnitude_of_age
+-- The number of digits in the microseconds between a job's due time and now.
 length((due - (select (date_part('epoch', now()) * 1000000)::bigint))::text)
 
 -- fragment: next_xid
+-- The first transaction id that this statement's snapshot sees as not yet assigned.
 pg_snapshot_xmax(pg_current_snapshot())::text::bigint
 
 -- fragment: no_id
@@ -178,11 +184,11 @@ where id = any(array(
     with listed as (
         select id, octet_length(args) as size
         from ({first_in_ranges_locked}) as jobs
-        where (select true from rota_workers where id = :worker for key share)
+        where {lock_registered_worker}
     )
     {ids_within_max_bytes}
 ))
-and (select case when :durable then '' else set_config('synchronous_commit', 'off', true) end) is not null
+and {set_durability}
 returning {claimed_columns}
 
 -- name: candidates_in_ranges
@@ -242,6 +248,7 @@ select distinct queue as name from ({ranges}) as r where {range_has_job}
 (select true from ({ranges}) as r where (w.queues is null or w.queues::jsonb ? r.queue) and {range_has_job} limit 1)
 
 -- fragment: is_scheduled_in_ranges
+-- No scheduled job is due before both the survey's first one and the first of those that changed since.
 state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed_jobs} where state = 'scheduled')
 
 -- fragment: may_expire_in_ranges
@@ -258,26 +265,31 @@ and worker is null
     offset 0
 ) as span
 
--- fragment: links_in_span
-rota_links
-where stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
+-- fragment: is_pending_in_span
+-- Whether a link is pending, and was changed by a transaction in `span`.
+stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
 
 -- fragment: first_link
 select changed_by from rota_links where changed_by is not null and stage in ('new', 'ended', 'abandoned') order by 1 limit 1
 
 -- fragment: first_link_in_ranges
-select l.changed_by from {link_spans} cross join lateral (select changed_by from {links_in_span} order by changed_by limit 1) as l
+select l.changed_by
+from {link_spans}
+cross join lateral (select changed_by from rota_links where {is_pending_in_span} order by changed_by limit 1) as l
 order by 1 limit 1
 
 -- fragment: any_pending_link_in_ranges
-select 1 from {link_spans} cross join lateral (select 1 from {links_in_span} order by changed_by limit 1) as l limit 1
+select 1
+from {link_spans}
+cross join lateral (select 1 from rota_links where {is_pending_in_span} order by changed_by limit 1) as l
+limit 1
 
 -- name: lock_pending_links_in_ranges
 -- Like `lock_pending_links`, in the order in which they became pending.
 select l.*
 from {link_spans}
 cross join lateral (
-    select {pending_link_columns} from {links_in_span} and {link_is_unshielded}
+    select {pending_link_columns} from rota_links where {is_pending_in_span} and {link_is_unshielded}
     order by changed_by limit :limit for update skip locked
 ) as l
 limit :limit

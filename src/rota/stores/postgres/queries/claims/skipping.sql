@@ -27,7 +27,7 @@ where id = any(array(
     with listed as (
         select id, octet_length(args) as size
         from ({first_skipping}) as jobs
-        where (select true from rota_workers where id = :worker for key share)
+        where {lock_registered_worker}
     )
     {ids_within_max_bytes}
 ))

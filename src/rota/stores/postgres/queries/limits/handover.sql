@@ -1,21 +1,35 @@
 -- Postgres's queries for passing on permits and reserving start times.
 
+-- fragment: freed_partition.name
+-- The fields of a partition of `hand_over`.
+part ->> 0
+
+-- fragment: freed_partition.key
+part ->> 1
+
+-- fragment: freed_partition.declared_size
+(part ->> 2)::bigint
+
+-- fragment: freed_partition.tasks
+part -> 3
+
 -- name: hand_over
 -- Apply `rota.rules.limits.handover` to locked partitions whose permits were just freed: [name, key, declared size, tasks]. Returns
 -- the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a recheck.
 -- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
 with recursive freed as materialized (
-    select r.name, r.key, part -> 3 as tasks, r.closed, p.stale, p.next, p.oldest,
+    -- Each partition with its free capacity. Its size is the key's own, or else the limit's stored one, or else the declared one.
+    select r.name, r.key, {freed_partition.tasks} as tasks, r.closed, p.stale, p.next, p.oldest,
            coalesce(substring({key_size} from '^[0-9]+$')::bigint,
                     (select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
-                    (part ->> 2)::bigint)
+                    {freed_partition.declared_size})
            - coalesce(p.running, 0)
            - (select coalesce(sum(taken), 0) from rota_tallies where name = r.name and key = r.key) as free
     from jsonb_array_elements(:partitions) as o (part)
     cross join lateral (
         select name, key, coalesce(closed_until > :now, false) as closed
         from rota_rooms
-        where name = part ->> 0 and key = part ->> 1 and look_at + 0 is not null
+        where name = {freed_partition.name} and key = {freed_partition.key} and look_at + 0 is not null
         offset 0
     ) as r
     cross join lateral (
@@ -29,11 +43,13 @@ with recursive freed as materialized (
         ) as recorded
     ) as p
 ), other_due as materialized (
+    -- The other partitions that are due for a recheck. With more than `many` of them, nothing is handed over.
     select name, key
     from rota_rooms as r
     where (name, key) not in (select name, key from freed) and {partition_is_due}
     limit :many + 1
 ), hop (name, key, tasks, closed, free, queue) as (
+    -- The queues in which all those partitions hold jobs, found with a skip scan of the index.
     select name, key, tasks, closed, free,
            (select min(queue) from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key)
     from (
@@ -51,6 +67,7 @@ with recursive freed as materialized (
     from hop
     where queue is not null
 ), waiting as materialized (
+    -- The first held jobs and their queued rivals. A job is `eligible` if this worker may claim it with a freed permit.
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
         select j.id, j.priority, j.due, name, key, free, true as held,
@@ -65,6 +82,7 @@ with recursive freed as materialized (
         ) as f on true
     ) as either
 ), chosen as materialized (
+    -- Of the jobs that their partitions have capacity for, those that come before the first one that is not eligible.
     select id
     from (
         select id, priority, due, bool_and(eligible) over (order by priority desc, due, id) as reached
@@ -86,6 +104,7 @@ with recursive freed as materialized (
     ) as j
     where j.latest = s.seen
 ), by_id as materialized (
+    -- The partition of each job, which the update in `taken` clears.
     select jsonb_object_agg(id, jsonb_build_array(held_limit, held_key)) as partitions from locked
 ), taken as (
     update rota_jobs
@@ -95,8 +114,10 @@ with recursive freed as materialized (
               (select partitions from by_id) -> (id::text) ->> 0 as limit_name,
               (select partitions from by_id) -> (id::text) ->> 1 as limit_key
 ), forgotten as (
+    -- The permit rows whose jobs have all ended.
     delete from rota_places where id = any(array(select unnest(stale) from freed))
 ), recorded as (
+    -- A permit row for the claimed jobs of each partition.
     insert into rota_places (name, key, taken, jobs, number, oldest)
     select name, key, count(id), jsonb_object_agg(id, claim) filter (where id is not null), min(next), min(oldest)
     from (
@@ -107,6 +128,7 @@ with recursive freed as materialized (
     group by 1, 2
     having count(id) > 0
 ), rechecked as (
+    -- A partition without held jobs needs no recheck. One with held jobs and capacity needs one now, by an idle worker.
     insert into rota_rooms (name, key, look_at)
     select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end
     from (
@@ -141,6 +163,7 @@ cross join lateral (
 ) as j
 
 -- fragment: holds_unseen_jobs
+-- Whether a partition may hold jobs that `successors` missed. Only the form in `held_ranges.sql` can miss any.
 false
 
 -- fragment: queued_rivals

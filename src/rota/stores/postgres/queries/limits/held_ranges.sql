@@ -19,6 +19,7 @@ cross join lateral (
 ) as tail
 
 -- fragment: is_held_surveyed
+-- Whether a held job's task is not in `skip_held`.
 task <> all(array(select jsonb_array_elements_text((:skip_held)::jsonb)))
 
 -- fragment: held_ranges_to_survey
@@ -48,6 +49,7 @@ cross join lateral (
 ) as r
 
 -- fragment: held_in_partition
+-- The index entries of the jobs that the partition `p` holds.
 select queue, priority, due, id from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key
 
 -- fragment: is_unsurveyed_in_ranges
@@ -78,6 +80,7 @@ state = 'held' and held_limit = r.name and held_key = r.key and queue = r.queue 
 and (due, id) >= (r.due, r.id) and due <= r.last
 
 -- fragment: successors_in_ranges
+-- The first held jobs of the partitions that were not surveyed, and those in each range of the others.
 {successors_by_hop}
 union all
 select f.name, f.key, f.tasks, f.closed, f.free, r.queue, j.*
@@ -92,6 +95,7 @@ cross join lateral (
 ) as j
 
 -- fragment: released_in_ranges
+-- The held jobs to requeue in the partitions that were not surveyed, and those in the ranges of the others.
 {released_by_hop}
 union all
 select first.id
@@ -113,6 +117,7 @@ cross join lateral (
 select id from rota_jobs where {in_held_range} and {is_known_task} order by due, id limit :many
 
 -- fragment: holds_jobs_in_ranges
+-- Whether the partition `part`, [name, key, …], holds a job: in one of its ranges or, without a usable survey, anywhere.
 (part ->> 0, part ->> 1) in (
     select name, key from ({held_ranges}) as r where (select true from rota_jobs where {in_held_range} order by due, id limit 1)
 ) or (:held_ranges -> (part ->> 0) -> (part ->> 1) is null or {is_other_server}) and {has_held_job}

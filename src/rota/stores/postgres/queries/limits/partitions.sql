@@ -28,6 +28,10 @@ with listed as (
 )
 {candidates_within_max_bytes}
 
+-- fragment: set_partition_lock_timeout
+-- Always true. It has the side effect of setting a lock timeout for the transaction, unless one is set.
+(select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+
 -- name: lock_partitions
 -- Lock these partitions in sorted order, creating missing ones: [name, key, …]. A conflicting row is locked although it is not
 -- updated. Unless a lock timeout is set, one applies that is longer than the idle timeout. Otherwise workers that wait for a
@@ -35,25 +39,38 @@ with listed as (
 insert into rota_rooms (name, key)
 select part ->> 0, part ->> 1
 from jsonb_array_elements(:partitions) as part
-where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+where {set_partition_lock_timeout}
 order by 1, 2
 on conflict (name, key) do update set name = excluded.name where false
+
+-- fragment: asked_partition.name
+-- The fields of a partition of `partition_usage`.
+o.part ->> 0
+
+-- fragment: asked_partition.key
+o.part ->> 1
+
+-- fragment: asked_partition.threshold
+(o.part ->> 2)::bigint
 
 -- name: partition_usage
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
-select o.part ->> 0, o.part ->> 1, r.started_at, r.closed_until, r.opens_at, r.look_at, p.taken + t.taken, c.running + t.taken,
-       c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
+select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
+       p.taken + t.taken, c.running + t.taken, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
 from jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
     select name, key, started_at, closed_until, opens_at, look_at, used, wanted
     from rota_rooms
-    where name = o.part ->> 0 and key = o.part ->> 1
+    where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
 ) as r
+-- `p` has the stored permits, `t` those that workers count themselves, and `c` the stored ones whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
 cross join lateral (
-    select coalesce(sum(taken), 0) as taken from rota_tallies where name = o.part ->> 0 and key = o.part ->> 1
+    select coalesce(sum(taken), 0) as taken
+    from rota_tallies
+    where name = {asked_partition.name} and key = {asked_partition.key}
 ) as t
 cross join lateral (
     select sum(recorded.running)::bigint as running,
@@ -63,7 +80,7 @@ cross join lateral (
         select id, adopted, newest,
                (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
         from {permit_rows}
-        where p.taken + t.taken > (o.part ->> 2)::bigint
+        where p.taken + t.taken > {asked_partition.threshold}
         offset 0
     ) as recorded
 ) as c
@@ -134,7 +151,7 @@ with opened as (
     insert into rota_rooms (name, key)
     select part ->> 0, part ->> 1
     from jsonb_array_elements(:partitions) as part
-    where (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
+    where {set_partition_lock_timeout}
     order by 1, 2
     on conflict (name, key) do update set look_at = :now where rota_rooms.look_at > :now
     returning look_at
@@ -151,14 +168,33 @@ group by 1, 2
 order by 1, 2
 on conflict (name, key) do update set closed_until = greatest(rota_rooms.closed_until, excluded.closed_until)
 
+-- fragment: charge_entry.name
+-- The fields of an `entry` of `charge`.
+entry ->> 0
+
+-- fragment: charge_entry.key
+entry ->> 1
+
+-- fragment: charge_entry.units
+(entry ->> 2)::bigint
+
+-- fragment: charge_entry.span
+(entry ->> 3)::bigint
+
+-- fragment: charge_entry.job
+entry ->> 4
+
+-- fragment: charge_entry.claim
+(entry ->> 5)::integer
+
 -- name: charge
 -- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
 -- names a job applies only if that claim is current.
 insert into rota_rooms as r (name, key, used, keep_until)
-select entry ->> 0, entry ->> 1, sum((entry ->> 2)::bigint), max((entry ->> 3)::bigint)
+select {charge_entry.name}, {charge_entry.key}, sum({charge_entry.units}), max({charge_entry.span})
 from jsonb_array_elements(:entries) as entry
-where entry ->> 4 is null
-   or (select true from rota_jobs where id = (entry ->> 4)::uuid and worker = :worker and claim = (entry ->> 5)::integer)
+where {charge_entry.job} is null
+   or (select true from rota_jobs where id = ({charge_entry.job})::uuid and worker = :worker and claim = {charge_entry.claim})
 group by 1, 2
 on conflict (name, key) do update
 set used = greatest(0, coalesce(r.used, 1) + excluded.used), keep_until = r.keep_until + excluded.keep_until,
