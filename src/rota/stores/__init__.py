@@ -62,11 +62,12 @@ def open_store(url: str, **options: object) -> Store:
     url = normalize_url(url)
     scheme = scheme_of(url)
     opener = _opener(scheme, url)
-    if scheme in _BUILT_IN and _EXTRAS.get(scheme) != "postgres":
-        for name in _POSTGRES_OPTIONS & options.keys():
-            raise ConfigError(
-                f"{name} is an option for Postgres's notifications, which the store {scheme}:// does not use: remove it"
-            )
+    postgres_options = _POSTGRES_OPTIONS & options.keys()
+    if postgres_options and scheme in _BUILT_IN and _EXTRAS.get(scheme) != "postgres":
+        name = next(iter(postgres_options))
+        raise ConfigError(
+            f"{name} is an option for Postgres's notifications, which the store {scheme}:// does not use: remove it"
+        )
     if scheme == "sqlite":
         url, in_url = split_sqlite_options(url)
         options = in_url | options

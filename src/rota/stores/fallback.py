@@ -223,20 +223,28 @@ class _Replacements:
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         at = self._store.vitals().now if now is None else now
-        return [
-            UnfinishedCount(c.queue, c.task, c.state, c.jobs, c.oldest, int(c.state is State.SCHEDULED and c.oldest <= at))
-            for c in self._store.counts()
-            if c.state not in FINAL
-        ]
+        unfinished = []
+        for count in self._store.counts():
+            if count.state not in FINAL:
+                # Only the oldest due time is known, so at most one job counts as overdue.
+                overdue = 1 if count.state is State.SCHEDULED and count.oldest <= at else 0
+                unfinished.append(UnfinishedCount(count.queue, count.task, count.state, count.jobs, count.oldest, overdue))
+        return unfinished
 
     def finished_counts(self) -> list[Count]:
         return [count for count in self._store.counts() if count.state in FINAL]
 
     def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
-        return {id: last.ended_at for id in ids for last in self._store.attempts(id)[-1:]}
+        return {id: attempt.ended_at for id, attempt in self._last_attempt_of_each(ids)}
 
     def error_types(self, ids: Sequence[str]) -> dict[str, str]:
-        return {id: last.failure.type for id in ids for last in self._store.attempts(id)[-1:] if last.failure is not None}
+        return {id: attempt.failure.type for id, attempt in self._last_attempt_of_each(ids) if attempt.failure is not None}
+
+    def _last_attempt_of_each(self, ids: Sequence[str]) -> Iterator[tuple[str, AttemptRow]]:
+        """Yield each job's id with its last unsuccessful attempt, if it has one."""
+        for id in ids:
+            if attempts := self._store.attempts(id):
+                yield id, attempts[-1]
 
     def failures(self, limit: int) -> list[FailedJob]:
         return self._failed(self._store.latest(State.FAILED, limit))
@@ -266,13 +274,17 @@ class _Replacements:
         return Partial(self._retrying(rows)) if len(rows) == limit else self._retrying(rows)
 
     def _retrying(self, rows: Sequence[JobRow]) -> list[FailedJob]:
-        return [
-            FailedJob(row.id, row.task, row.queue, last.ended_at, last.failure.type, (row.reason or "")[:MAX_ERROR_LENGTH])
-            for row in rows
-            if row.attempt
-            for last in self._store.attempts(row.id)[-1:]
-            if last.failure is not None and last.failure.type
-        ]
+        """Return those of these waiting jobs whose last attempt raised an error."""
+        jobs = []
+        for row in rows:
+            attempts = self._store.attempts(row.id) if row.attempt else []
+            if not attempts:
+                continue
+            last = attempts[-1]
+            if last.failure is not None and last.failure.type:
+                reason = (row.reason or "")[:MAX_ERROR_LENGTH]
+                jobs.append(FailedJob(row.id, row.task, row.queue, last.ended_at, last.failure.type, reason))
+        return jobs
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
         return DueSchedules(now or 0, [], None)

@@ -71,7 +71,7 @@ class LazyStore:
                 if self._store is None:
                     store = self.unopened()
                     try:
-                        if eagerly or not getattr(store, "opens_on_use", False):
+                        if eagerly or not _opens_on_use(store):
                             store.open()
                     except BaseException:
                         store.close()
@@ -147,10 +147,16 @@ class LazyStore:
         self._opening = self._attempts.lock
 
 
+def _opens_on_use(store: Store) -> bool:
+    """Return whether the store declares that its `open` can wait until its first operation. Only the Postgres store does."""
+    return getattr(store, "opens_on_use", False)
+
+
 def _absolute(url: str) -> str:
     """Resolve a relative SQLite URL, so that it names the same file after a change of directory."""
     scheme, slashes, path = url.strip().partition(":///")
     if scheme.lower() != "sqlite" or not slashes or not path or Path(path).is_absolute():
         return url
-    directory = str(Path.cwd()).translate({ord(special): f"%{ord(special):02X}" for special in "%?#\t\r\n"})
+    percent_escapes = {ord(special): f"%{ord(special):02X}" for special in "%?#\t\r\n"}
+    directory = str(Path.cwd()).translate(percent_escapes)
     return f"sqlite:///{directory}/{path}"

@@ -26,8 +26,9 @@ def cut_job(job: JobRow, length: int = PREVIEW_LENGTH) -> JobRow:
 def whole_call(store: object, job: JobRow) -> JobRow:
     """Return a job that this store has returned, with its whole arguments and context unless it has been deleted since."""
     if isinstance(store, _Previews) and (isinstance(job.args, Cut) or isinstance(job.context, Cut)):
-        for whole in store.whole.get([job.id]):
-            return replace(job, args=whole.args, context=whole.context)
+        found = store.whole.get([job.id])
+        if found:
+            return replace(job, args=found[0].args, context=found[0].context)
     return job
 
 
@@ -35,7 +36,9 @@ def whole_result(store: object, link: Link) -> str | None:
     """Return the whole result of a link that this store has returned, or `None` if it has been deleted since."""
     if not isinstance(link.result, Cut):
         return link.result
-    found = extended(cast("_Previews", store).whole).links(link.job, 1, link.name, (link.name, link.n - 1))
+    whole_store = extended(cast("_Previews", store).whole)
+    previous = (link.name, link.n - 1)
+    found = whole_store.links(link.job, 1, link.name, previous)
     return next((each.result for each in found if each.n == link.n), None)
 
 

@@ -46,7 +46,8 @@ class _TenantView:
             found += self._reach.visible(page)
             if len(found) >= limit or len(page) < size:
                 return found[:limit]
-            size, before = _PAGE, page[-1].id
+            size = _PAGE
+            before = page[-1].id
 
     def preview_reader(self) -> _TenantView:
         """Read whole jobs, because a preview may cut the tenant from the context."""

@@ -15,12 +15,12 @@ class BatchOperations(Protocol):
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
         """Claim the oldest waiting items of a group, without permits, unless their queue or task is paused.
 
-        An item that was never claimed may be taken the `wait` of its own context before it is due, and any other once it is
-        due. That wait is therefore added to a future time that `edit` sets, and to the time at which the item's last link is
-        counted, there up to half of the time until it expires.
+        An item that was never claimed may be taken early, by as much as the `wait` in its own context. Any other item may be
+        taken once it is due. To make up for this, the store adds the wait to a future time that `edit` sets. It also adds the
+        wait to the time at which the item's last link is counted, but there at most half of the time until the item expires.
 
-        When `Group.size` such new items wait, the insert or release of one of them and this call queue one early. They queue
-        no other until that one is among `ItemClaim.own`, so that it finds a full batch.
+        When `Group.size` such new items wait, one of them is queued early: by an item's insert or release, or by this call.
+        No other item is queued early until that item is among `ItemClaim.own`, so that its call finds a full batch.
         """
         ...
 

@@ -59,7 +59,7 @@ class Template:
 def template(text: str, parameter: re.Pattern[str]) -> Template:
     """Split a statement at its parameters. The pattern's only group matches the parameter name."""
     parts = parameter.split(text)
-    return Template(parts[::2], parts[1::2])
+    return Template(pieces=parts[::2], names=parts[1::2])
 
 
 class Statement:
@@ -162,6 +162,7 @@ Row = Sequence[Any]
 
 
 Call = tuple[str, Params]
+"""The name of a query, and its parameters."""
 
 
 Steps = Generator[Call, list[Row], T]

@@ -15,9 +15,9 @@ class Gate(Struct, frozen=True):
 
 
 LAST_RELEASE = Gate(schema=39, layout=8)
-"""0.6.0, whose workers are the oldest that may run beside these.
+"""The gate of 0.6.0, whose workers are the oldest that may share a store with this release.
 
-SQL raises it in a migration, and Redis when a worker meets one of an older layout.
+The SQL stores raise this gate in a migration, and Redis raises it when a worker meets one of an older layout.
 The gates below therefore matter only to Redis and to custom stores.
 """
 EXPIRY = Gate(schema=14, layout=2)

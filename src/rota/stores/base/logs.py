@@ -14,7 +14,7 @@ class LogOperations(Protocol):
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         """Add or replace the logs of runs. Empty data deletes one. Like a claim, this need not survive a crash of the store.
 
-        A log is ignored unless this is its job's last claim, and no other worker has or has finished it. A job keeps its last
+        A log is ignored if its job has a later claim, or if another worker runs or has finished the job. A job keeps its last
         `MAX_RUNS` logs. They are deleted and pruned with it, and `dump` and `load` transfer `ExportedJob.logs`.
         """
         ...
@@ -24,8 +24,8 @@ class LogOperations(Protocol):
         ...
 
     def sweep_logs(self, limit: int) -> int:
-        """Examine about `limit` logs, and delete those whose job an earlier release has deleted. The next call goes on there.
+        """Examine about `limit` logs, and delete those whose job an earlier release has deleted.
 
-        Returns the number of such jobs.
+        Returns the number of such jobs. The next call continues where this one stopped.
         """
         ...

@@ -86,9 +86,10 @@ class MessageOperations(SignalStore, Protocol):
         The message is a duplicate while its `id_key` lasts, which is for `id_for`, or if the holder has its id.
 
         If a job succeeds, or its run ends it and it is not kept, its unread messages of this kind are posted to the key again,
-        in order and ahead of later ones. That may take a `promote`. The message that started the job is not, and neither are
-        those of any other job that ends. These stay with their job, and lose their ids when that is deleted. A `promote` logs
-        both.
+        in order and ahead of later messages. That may take a `promote`.
+
+        The message that started the job is not posted again, nor are the messages of a job that ends in any other way. They
+        stay with their job, and lose their ids when the job is deleted. A `promote` logs both cases.
         """
         ...
 

@@ -21,11 +21,11 @@ _PAGE = 500
 
 
 class JournalStore(SignalStore, Protocol):
-    """The methods by which a run saves only onto the links that it knows. Eager mode also implements them.
+    """Writes that succeed only if the links that the run has seen are unchanged. Eager mode also implements them.
 
-    A write returns `LOST` unless the worker holds this claim, and else `DIVERGED` unless each of the `known` links is stored
-    with its outcome, and with its result unless that is `None`. Then it changes nothing. The check is atomic with the write,
-    and its cost does not depend on the job's other links.
+    A write returns `LOST` if the worker does not hold this claim. It returns `DIVERGED` if one of the `known` links is missing,
+    has another outcome, or has another result than a known one that is not `None`. In both cases it changes nothing. The check
+    is atomic with the write, and its cost does not depend on the job's other links.
     """
 
     def append_step(
@@ -121,13 +121,17 @@ def has_links(read: ReadLinks, known: Sequence[Link]) -> bool:
 
 def pages(known: Sequence[Link]) -> Iterator[tuple[Query, list[Link]]]:
     """Yield the links in groups, each with the query that reads it."""
-    for (job, name, _), group in groupby(sorted(known, key=attrgetter("name", "n")), lambda k: (k.job, k.name, k.n // _PAGE)):
+    ordered = sorted(known, key=attrgetter("name", "n"))
+    for (job, name, _), group in groupby(ordered, lambda link: (link.job, link.name, link.n // _PAGE)):
         page = list(group)
         first, last = page[0].n, page[-1].n
-        yield (job, last - first + 1, name, (name, first - 1) if first else None), page
+        limit = last - first + 1
+        after = (name, first - 1) if first else None
+        yield (job, limit, name, after), page
 
 
 def has_page(read: Sequence[Link], page: Sequence[Link]) -> bool:
+    """Like `has_links`, for one group of `pages` and the links that its query has read."""
     stored = {link.n: link for link in read}
     for link in page:
         found = stored.get(link.n)

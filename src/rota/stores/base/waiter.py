@@ -12,7 +12,7 @@ from rota._utils.threads import interruptible_sleep
 class Waiter:
     """Used as a context manager. Without arguments, it is never woken, so its caller polls."""
 
-    def __init__(self, is_watched: Callable[[], bool] = bool, on_exit: Callable[[], object] = bool) -> None:
+    def __init__(self, is_watched: Callable[[], bool] = lambda: False, on_exit: Callable[[], object] = lambda: None) -> None:
         self._is_watched = is_watched
         self._on_exit = on_exit
         self._woken = threading.Event()

@@ -23,9 +23,12 @@ def unfinished_counts(store: Store, now: Micros | None = None) -> list[Unfinishe
     [('shop.greet', 'queued', 1)]
     """
     unsettled = {(each.queue, each.task, each.state): each for each in extended(store).unsettled_counts(now)}
-    return [
-        count
-        if (more := unsettled.get((count.queue, count.task, count.state))) is None
-        else replace(count, oldest=min(count.oldest, more.oldest), overdue=min(count.jobs, count.overdue + more.jobs))
-        for count in extended(store).unfinished_counts(now)
-    ]
+    counts = []
+    for count in extended(store).unfinished_counts(now):
+        more = unsettled.get((count.queue, count.task, count.state))
+        if more is None:
+            counts.append(count)
+        else:
+            overdue = min(count.jobs, count.overdue + more.jobs)
+            counts.append(replace(count, oldest=min(count.oldest, more.oldest), overdue=overdue))
+    return counts

@@ -66,7 +66,15 @@ class Deadline:
         self._server = server
         self._error = error
         self._probe = probe
-        self._since = self._checked_at = self._busy_at = self._excused_at = self._warned_at = monotonic()
+        now = monotonic()
+        self._since = now
+        """When the wait began, or data last moved."""
+        self._checked_at = now
+        self._busy_at = now
+        """When a probe last found the server working on the request."""
+        self._excused_at = now
+        """When a probe last gave a reason to keep waiting. The timeout starts again from then."""
+        self._warned_at = now
 
     def restart(self) -> None:
         self._since = monotonic()
@@ -87,7 +95,8 @@ class Deadline:
         `arrived` returns whether the wait is over. Data may have come in during a probe, or while this process was suspended.
         """
         now = monotonic()
-        if (wait := max(self._since, self._checked_at) + self.interval - now) > 0:
+        wait = max(self._since, self._checked_at) + self.interval - now
+        if wait > 0:
             return wait
         if arrived():
             return 0.0
@@ -98,7 +107,8 @@ class Deadline:
         elif activity is Activity.UNKNOWN:
             self._excuse(now)
         overdue = now - max(self._since, self._excused_at) >= self.timeout
-        if not (overdue or activity is Activity.HUNG) or arrived():
+        is_silent = overdue or activity is Activity.HUNG
+        if not is_silent or arrived():
             return max(0.0, now + self.interval - monotonic())
         if activity is Activity.HUNG:
             raise self.expire("no response on this connection, nor on a new one")

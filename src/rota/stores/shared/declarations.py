@@ -16,7 +16,7 @@ from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 
 _ROWS = 128
-"""The most that are kept. A worker replaces an earlier one whose id has the same hash, so nothing needs pruning."""
+"""The most declarations kept. A worker replaces an earlier one whose id has the same hash, so nothing needs pruning."""
 
 
 def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Micros) -> SeriesRow:
@@ -25,7 +25,7 @@ def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Mi
 
 
 def declarations(store: Store) -> list[Declaration]:
-    """Return those of recent workers, live or not. Workers of 0.2.0, and those without history, record none."""
+    """Return the declarations of recent workers, live or not. Workers of 0.2.0, and those without history, record none."""
     if (table := series_table(store)) is None:
         return []
     try:

@@ -68,20 +68,40 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
     delete = [HistoryRange(PENDING, row.position, row.position) for row in rows if row.series == PENDING]
     if floor(last_rollup_in(rows), HOUR) != floor(now, HOUR):
         index, expired = expire(index, now)
-        old = [position for position, (_, at) in decoded(rows, RESUMED, tuple[str, int]) if at < now - RETENTION[HOUR]]
-        reports = decoded(store.read_history([HistoryRange(USAGE)], now)[1], USAGE, ResourceUsage)
-        delete += [HistoryRange(USAGE, position, position) for position, usage in reports if usage.at < now - HOUR]
-        delete += [*expired, *(HistoryRange(RESUMED, position, position) for position in old)]
+        old_resumes = _old_resumes(rows, now)
+        delete += [*_old_usage_reports(store, now), *expired, *old_resumes]
     points = {
         (series_name(step, scope), at): cell
         for (step, scope, at), cell in gains.items()
         if at >= floor(now - RETENTION[step], step)
     }
     # A rollup that changes these points between the two reads also changes the version, so the swap fails.
-    stored = cells_in(store.read_history([HistoryRange(series, at, at) for series, at in points], now)[1])
-    put = [HistoryRow(INDEX, 0, json.encode(index).decode())]
+    put = [HistoryRow(INDEX, 0, json.encode(index).decode()), *_added_to_stored(store, points, now)]
+    expected = next((row.data for row in rows if row.series == VERSION), None)
+    version = HistoryRow(VERSION, 0, json.encode((now, new_id())).decode())
+    return store.swap_history(expected, version, delete, put)
+
+
+def _old_resumes(rows: Iterable[HistoryRow], now: Micros) -> list[HistoryRange]:
+    """Return the ranges of the records of resumed queues that are older than the hourly series."""
+    resumes = decoded(rows, RESUMED, tuple[str, int])
+    return [HistoryRange(RESUMED, position, position) for position, (_, at) in resumes if at < now - RETENTION[HOUR]]
+
+
+def _old_usage_reports(store: HistoryStore, now: Micros) -> list[HistoryRange]:
+    """Return the ranges of the workers' reports of memory and CPU use that are older than an hour."""
+    _, rows = store.read_history([HistoryRange(USAGE)], now)
+    reports = decoded(rows, USAGE, ResourceUsage)
+    return [HistoryRange(USAGE, position, position) for position, usage in reports if usage.at < now - HOUR]
+
+
+def _added_to_stored(store: HistoryStore, points: Mapping[tuple[str, Micros], Cell], now: Micros) -> list[HistoryRow]:
+    """Return a row for each point, given by series and time, merged with the stored point if there is one."""
+    _, rows = store.read_history([HistoryRange(series, at, at) for series, at in points], now)
+    stored = cells_in(rows)
+    merged = []
     for (series, at), gain in points.items():
         before = stored.get(series, {}).get(at)
-        put.append(HistoryRow(series, at, json.encode(gain if before is None else Cell.merge([before, gain])).decode()))
-    expected = next((row.data for row in rows if row.series == VERSION), None)
-    return store.swap_history(expected, HistoryRow(VERSION, 0, json.encode((now, new_id())).decode()), delete, put)
+        cell = gain if before is None else Cell.merge([before, gain])
+        merged.append(HistoryRow(series, at, json.encode(cell).decode()))
+    return merged

@@ -7,7 +7,7 @@ import os
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 from weakref import WeakSet
 
 from rota.errors import StoreUnavailable
@@ -26,6 +26,7 @@ class OpeningLock:
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
+        """Hold the lock for one attempt. Raises the error of an attempt that failed while this thread waited."""
         failures = self._failures
         with self.lock:
             if failures != self._failures and self._reason:
@@ -35,7 +36,8 @@ class OpeningLock:
                 yield
             except StoreUnavailable as error:
                 if type(error) is StoreUnavailable and not error.for_good:
-                    self._failures, self._reason = self._failures + 1, str(error)
+                    self._failures += 1
+                    self._reason = str(error)
                 raise
 
 
@@ -92,6 +94,13 @@ class Closable(Protocol):
         ...
 
 
+@runtime_checkable
+class _ClosesUnused(Protocol):
+    """A `Closable` with connections to a server, which are worth closing when they are not used."""
+
+    def close_unused(self) -> None: ...
+
+
 _registered: WeakSet[Closable] = WeakSet()
 
 
@@ -102,9 +111,12 @@ def at_exit(resource: Closable) -> None:
 
 def close_unused() -> None:
     """Close this process's connections to servers that have been idle since the last call."""
-    for reference in vars(_registered)["data"].copy():  # another thread may be adding one
-        if (close := getattr(reference(), "close_unused", None)) is not None:
-            close()
+    # Iterating over a `WeakSet` fails if another thread adds to it. Its inner set of references can be copied atomically.
+    references = vars(_registered)["data"].copy()
+    for reference in references:
+        resource = reference()
+        if isinstance(resource, _ClosesUnused):
+            resource.close_unused()
 
 
 @atexit.register

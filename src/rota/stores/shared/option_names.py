@@ -33,7 +33,8 @@ def check_option_names(names: Collection[str], app_options: Iterable[str], task_
     known = sorted(name for name in {*app_options, *STORE_OPTIONS} if not name.startswith("_") and name != "timeout")
     if hint := celery_hint("app", unknown):
         raise ConfigError(f"Rota() does not take these options ({', '.join(unknown)}). {hint}")
-    name, plain = unknown[0], re.sub("^(default|job|task)s?_", "", unknown[0])
+    name = unknown[0]
+    plain = re.sub("^(default|job|task)s?_", "", name)
     plain = _SYNONYMS.get(plain, plain)
     near = get_close_matches(plain, [*known, *task_options], 1)
     if not near:
@@ -42,7 +43,8 @@ def check_option_names(names: Collection[str], app_options: Iterable[str], task_
         advice = f"did you mean {near[0]!r}?"
     else:
         advice = f"to set {near[0]} for every task, pass defaults={{{near[0]!r}: …}}"
-        advice += "; a worker's number of slots is its own option, --concurrency" if near[0] == "concurrency" else ""
+        if near[0] == "concurrency":
+            advice += "; a worker's number of slots is its own option, --concurrency"
     raise ConfigError(f"Rota() has no option {name!r}: {advice}")
 
 

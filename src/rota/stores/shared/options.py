@@ -34,8 +34,9 @@ def seconds(name: str, value: object, least: float) -> float:
 
 def reply_seconds(reply_timeout: object, timeout: object) -> float:
     """Return the option `reply_timeout`, or else `timeout`, its earlier name."""
-    name, value = ("timeout", timeout) if reply_timeout == DEFAULT_TIMEOUT else ("reply_timeout", reply_timeout)
-    return seconds(name, value, least=0.001)
+    if reply_timeout == DEFAULT_TIMEOUT:
+        return seconds("timeout", timeout, least=0.001)
+    return seconds("reply_timeout", reply_timeout, least=0.001)
 
 
 def integer(name: str, value: object, least: int) -> int:

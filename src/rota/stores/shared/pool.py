@@ -122,7 +122,7 @@ class ConnectionPool(Generic[K, W]):
         """Move the idle connections to a new pool that is not in use yet."""
         self._after_fork()
         with self._lock:
-            other._idle, self._idle = self._idle, other._idle
+            other._idle, self._idle = self._idle, other._idle  # the new pool's lists are empty
             other._open = sum(map(len, other._idle.values()))
             self._open -= other._open
             self._available.notify_all()

@@ -23,33 +23,31 @@ def prune(
     own: Mapping[str, Retention],
     out_of_time: Callable[[], bool] | None = None,
 ) -> dict[State, int]:
-    """Like `Store.prune`, but the jobs of the tasks in `own` are kept as long as these say.
+    """Like `Store.prune`, but `own` has the retentions of single tasks, which override `ages`.
 
-    Passing the kept jobs can take long. Once it is `out_of_time`, it saves how far it has come and returns.
+    Stepping over the kept jobs can take long. Once `out_of_time` returns true, it saves its position and returns.
     """
-    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    shared, by_task = _split(ages, own)
     deleted = dict.fromkeys(ages, 0) | store.prune(shared, limit, now)
-    if len(shared) < len(ages):
-        _apply(
-            store,
-            {state: ages[state] for state in ages.keys() - shared.keys()},
-            own,
-            deleted,
-            limit,
-            now,
-            dry_run=False,
-            out_of_time=out_of_time,
-        )
+    if by_task:
+        _apply(store, by_task, own, deleted, limit, now, dry_run=False, out_of_time=out_of_time)
     return deleted
 
 
 def prunable(store: Store, ages: Ages, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
     """Count the jobs that `prune` would delete without a limit."""
-    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    shared, by_task = _split(ages, own)
     counts = dict.fromkeys(ages, 0) | store.prunable(shared, now)
-    if len(shared) < len(ages):
-        _apply(store, {state: ages[state] for state in ages.keys() - shared.keys()}, own, counts, MAX_INT32, now, dry_run=True)
+    if by_task:
+        _apply(store, by_task, own, counts, MAX_INT32, now, dry_run=True)
     return counts
+
+
+def _split(ages: Ages, own: Mapping[str, Retention]) -> tuple[Ages, Ages]:
+    """Return the ages of the states that all tasks share, and of the states for which some task has its own retention."""
+    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    by_task = {state: ages[state] for state in ages.keys() - shared.keys()}
+    return shared, by_task
 
 
 def _apply(
@@ -63,10 +61,13 @@ def _apply(
     out_of_time: Callable[[], bool] | None = None,
 ) -> None:
     """Apply the rules of these states until `counts` sum to `limit`. The rule that has waited longest goes first."""
-    pruner, current = extended(store), store.vitals().now if now is None else now
+    pruner = extended(store)
+    current = store.vitals().now if now is None else now
     stored = pruner.prune_positions()
+    # A rule continues from its saved position, but starts from the oldest job again once per sweep interval.
     positions = {name: each for name, each in stored.items() if 0 <= current - each.began < retention.SWEEP_INTERVAL}
-    rules, start = retention.rules(ages, own), PrunePosition(0, current)
+    rules = retention.rules(ages, own)
+    start = PrunePosition(0, current)
     for name in sorted(rules, key=lambda name: positions.get(name, start).finished_at + rules[name].age):
         if (left := limit - sum(counts.values())) <= 0:
             break

@@ -44,9 +44,10 @@ def resume_times_in(rows: Iterable[SeriesRow], pauses: Iterable[PauseRow], now: 
 
 def record_resume(store: Store, queue: str, now: Micros | None) -> None:
     """Record that a queue's pause ends, if it has one. Call it just before `Store.resume`, which deletes the pause."""
-    table = series_table(store)
-    pause = None if table is None else next((pause for pause in store.pauses() if pause.queue == queue), None)
-    if table is None or pause is None:
+    if (table := series_table(store)) is None:
+        return
+    pause = next((pause for pause in store.pauses() if pause.queue == queue), None)
+    if pause is None:
         return
     position = position_of(queue)
     try:

@@ -1,4 +1,4 @@
-"""What every store does with a worker's `Rotation`."""
+"""Updates a worker's `Rotation`, which records whose turn is next among queues and fairness keys."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ def advance(rotation: Rotation | None, claimed: Sequence[Claimed]) -> None:
 
 
 def in_start_order(rotation: Rotation | None, claimed: Iterable[Claimed]) -> list[Claimed]:
-    """Sort the jobs of several steps. Those that were released between two steps may have a higher priority."""
+    """Sort the jobs that the steps of one claim have taken. A later step may have taken jobs with a higher priority.
+
+    With a rotation, jobs of equal priority keep the order of their turns.
+    """
     if rotation is None:
         return sorted(claimed, key=lambda job: (-job.priority, job.due, job.id))
     return sorted(claimed, key=lambda job: -job.priority)

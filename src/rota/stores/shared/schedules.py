@@ -26,14 +26,18 @@ def revised(schedule: StoredSchedule) -> StoredSchedule:
 
 
 def encode(schedule: StoredSchedule) -> str:
+    """Return the schedule as JSON, with the fields of newer releases that `decode_all` kept in `unknown`."""
     record = msgspec.to_builtins(schedule)
     for name, value in _members(record.pop("unknown") or "{}").items():
-        record[name] = record[name] | value if name in _PARTS else value
+        if name in _PARTS:
+            record[name] = record[name] | value
+        else:
+            record[name] = value
     return msgspec.json.encode(record).decode()
 
 
 def decode_all(texts: Iterable[str | bytes]) -> list[StoredSchedule]:
-    """Leave out a corrupt record, so that it does not stop the other schedules."""
+    """Decode stored schedules. Leaves out a corrupt record, so that it does not stop the other schedules."""
     found = []
     for text in texts:
         try:
@@ -44,6 +48,7 @@ def decode_all(texts: Iterable[str | bytes]) -> list[StoredSchedule]:
 
 
 def _unknown(record: dict[str, Any]) -> str:
+    """Return the fields that this release does not know as JSON, or an empty string if there are none."""
     unknown = {name: record[name] for name in record.keys() - _FIELDS}
     for part, known in _PARTS.items():
         if names := record[part].keys() - known:

@@ -1,4 +1,4 @@
-"""Reads and changes the tasks' streaks, in any store that keeps series."""
+"""Reads and changes each task's streak (the record of its recent failures), in any store that keeps series."""
 
 from __future__ import annotations
 
@@ -31,12 +31,15 @@ def read_streaks(store: Store) -> dict[str, Streak]:
 def change_streaks(store: Store, change: Change, tasks: Collection[str] | None = None) -> None:
     """Apply a change to the streaks of these tasks, or of all, atomically. Raises `StoreError`.
 
-    Even an empty change makes a concurrent one start again, so what that one has read elsewhere in the store is read again.
+    Even an empty change makes a concurrent change start again, so that it repeats its other reads of the store too.
     """
     if (table := series_table(store)) is None:
         return
-    positions = None if tasks is None else set(map(position_of, tasks))
-    ranges = [SeriesRange(STREAKS)] if positions is None else [SeriesRange(STREAKS, at, at) for at in positions]
+    if tasks is None:
+        ranges = [SeriesRange(STREAKS)]
+    else:
+        positions = set(map(position_of, tasks))
+        ranges = [SeriesRange(STREAKS, at, at) for at in positions]
     for _ in range(_MAX_TRIES):
         _, rows = table.read([SeriesRange(STREAKS_VERSION), *ranges])
         expected = next((row.data for row in rows if row.series == STREAKS_VERSION), None)
@@ -44,7 +47,9 @@ def change_streaks(store: Store, change: Change, tasks: Collection[str] | None =
         changed = {position_of(task): new for task, new in change(stored).items() if new != stored.get(task)}
         delete = [SeriesRange(STREAKS, at, at) for at, new in changed.items() if new is None]
         put = [SeriesRow(STREAKS, at, json.encode(new).decode()) for at, new in changed.items() if new is not None]
-        if not (rows or changed) or table.swap(expected, SeriesRow(STREAKS_VERSION, 0, new_id()), delete, put):
+        if not rows and not changed:
+            return
+        if table.swap(expected, SeriesRow(STREAKS_VERSION, 0, new_id()), delete, put):
             return
     raise StoreUnavailable("other processes keep changing the record of the tasks' failures: try again")
 
@@ -63,12 +68,14 @@ def dismiss_deleted(store: Store, deleted: Filter) -> bool:
     """If all of a task's failed or cancelled jobs were deleted, forget the pruned ones too. Return whether there were any."""
     if deleted.task is None or deleted != Filter(deleted.states, task=deleted.task):
         return False
-    failed, expired = (state in (deleted.states or State) for state in (State.FAILED, State.CANCELLED))
+    failed = not deleted.states or State.FAILED in deleted.states
+    expired = not deleted.states or State.CANCELLED in deleted.states
 
     def without(streak: Streak) -> Streak:
         return replace(streak, failures=() if failed else streak.failures, expiries={} if expired else streak.expiries)
 
-    if (before := read_streaks(store).get(deleted.task)) is None or without(before) == before:
+    before = read_streaks(store).get(deleted.task)
+    if before is None or without(before) == before:
         return False
     change_streaks(store, lambda stored: {task: without(streak) for task, streak in stored.items()}, [deleted.task])
     return True

@@ -1,4 +1,7 @@
-"""The last request to each name, for the workers that a supervisor starts after it. A supervisor never opens the store."""
+"""Stores the last request to each worker name, so that a worker that its supervisor starts later still gets the request.
+
+The supervisor cannot pass it on, because it never opens the store.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ log = logging.getLogger("rota")
 
 class SupervisorRequest(Struct, frozen=True):
     name: str
-    """That of a supervisor or of one of its workers, or `*`."""
+    """The name of a supervisor or of one of its workers, or `*`."""
     request: str
     at: Micros
 
@@ -41,7 +44,7 @@ def last_request(store: Store, names: Collection[str]) -> SupervisorRequest | No
         _, rows = table.read([SeriesRange(SUPERVISOR_REQUESTS, at, at) for at in set(map(position_of, names))])
     except StoreUnavailable:
         raise
-    except StoreError as error:  # as above
+    except StoreError as error:  # a database role may lack the grant
         log.warning("cannot read the requests that were made while this worker started: %s", error)
         return None
     found = [each for _, each in decoded(rows, SUPERVISOR_REQUESTS, SupervisorRequest) if each.name in names]

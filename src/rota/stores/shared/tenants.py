@@ -52,6 +52,7 @@ def tenants_since(store: Store) -> Micros | None:
 
 
 def _begin(table: SeriesTable, now: Micros | None) -> None:
+    """Record the current time for `tenants_since`, unless a time is stored."""
     current, rows = table.read([SeriesRange(TENANTS_SINCE)], now)
     if not rows:
         table.swap(None, SeriesRow(TENANTS_SINCE, 0, str(current)), [], [])

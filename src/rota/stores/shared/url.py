@@ -53,12 +53,16 @@ def choose_url(url: str | None) -> tuple[str, str | None]:
     if url is not None and url is not _EXPLICIT_NONE:
         if not isinstance(url, str):
             raise ConfigError(f"url= is {describe_type(url)}: pass a string, for example 'sqlite:///jobs.db'")
-        return url, "the app's URL has None for a file name" if url.startswith("sqlite:") and url.endswith("/None") else None
+        if url.startswith("sqlite:") and url.endswith("/None"):
+            return url, "the app's URL has None for a file name"
+        return url, None
     if variable := os.environ.get("ROTA_URL"):
         return variable, None
     if url is _EXPLICIT_NONE:
         return _DEFAULT, "the app's URL is None"
-    return _DEFAULT, "ROTA_URL is empty" if variable == "" else None
+    if variable == "":
+        return _DEFAULT, "ROTA_URL is empty"
+    return _DEFAULT, None
 
 
 def normalize_url(url: str) -> str:
@@ -98,7 +102,8 @@ def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
     options: dict[str, object] = {}
     for name, value in parse_qsl(query, keep_blank_values=True):
         if name == "migrate":
-            options[name] = value if parse_bool(value) is None else parse_bool(value)
+            parsed = parse_bool(value)
+            options[name] = value if parsed is None else parsed
         elif name in _SQLITE_OPTIONS:
             options["patience" if name == "timeout" else name] = value.lower()
         elif not re.fullmatch(_WITHOUT_EFFECT, f"{name}={value}"):
@@ -111,8 +116,13 @@ def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
 
 
 def _sqlite_url(rest: str, given: str) -> str:
+    """Return a SQLite URL with `~` expanded, and without stray white space or quotes unless a file has that very name.
+
+    `rest` is the text after `:///` in the trimmed URL, and `given` is the URL as the user wrote it.
+    """
     typed, mark, query = rest.partition("?")
     if not mark and given.lstrip().lower().startswith("sqlite:///"):
+        # Trimming has removed any spaces at the end of the file name, so read the name from the original.
         typed = re.sub("[\t\r\n]", "", given.partition(":///")[2])
     path = typed.strip()
     if path != typed and _exists(unquote(typed)):  # it may hold jobs
@@ -120,8 +130,8 @@ def _sqlite_url(rest: str, given: str) -> str:
         path = re.sub(r"\s", lambda blank: quote(blank[0]), typed)
     elif path.startswith("~/") and not _exists("~"):
         path = quote(str(Path.home())) + path[1:]
-    else:
-        path = trim(path) if not _exists(unquote(path)) else path
+    elif not _exists(unquote(path)):
+        path = trim(path)
     return f"sqlite:///{path}{mark}{query}"
 
 

@@ -76,6 +76,7 @@ class _Notifier:
         self._warned = False
         self._used_at = 0.0
         self._reliable_until = 0.0
+        """Until when the waiters can rely on being woken. After that they poll."""
 
     def add(self, id: str) -> Waiter:
         waiter = Waiter(lambda: monotonic() < self._reliable_until, lambda: self._remove(id, waiter))
@@ -89,7 +90,8 @@ class _Notifier:
 
     def close(self) -> None:
         with self._lock:
-            self._closed, thread = True, self._thread
+            self._closed = True
+            thread = self._thread
             self._wakeup.notify()
         if thread is not None and thread is not threading.current_thread():
             thread.join(_MAX_DELAY)  # it may be waiting for an unresponsive server
@@ -125,9 +127,12 @@ class _Notifier:
                     self._watch(wakeup)
                 except (RotaError, OSError) as error:
                     # An outage is reported to the callers, and a pooler is no fault. A missing privilege would go unnoticed.
-                    warn = not (self._warned or isinstance(error, StoreUnavailable | NotSupported | OSError))
-                    self._warned |= warn
-                    log.log(logging.WARNING if warn else logging.DEBUG, "waiting for jobs by polling: %s", error)
+                    is_expected = isinstance(error, StoreUnavailable | NotSupported | OSError)
+                    level = logging.DEBUG
+                    if not is_expected and not self._warned:
+                        self._warned = True
+                        level = logging.WARNING
+                    log.log(level, "waiting for jobs by polling: %s", error)
         finally:
             wakeup.close()
 
@@ -147,13 +152,14 @@ class _Notifier:
         try:
             while not self._is_idle():
                 began = monotonic()
-                added, removed = self._take_changes(everything=began >= check_at)
+                checks_all = began >= check_at
+                added, removed = self._take_changes(everything=checks_all)
                 if removed:
                     watch.remove(removed)
                 if added:
                     self._wake(watch.add(added))
                 now = monotonic()
-                if began >= check_at:
+                if checks_all:
                     check_at = now + max(_CHECK_INTERVAL, _CHECK_FACTOR * (now - began))
                     self._reliable_until = check_at + _MAX_DELAY
                 if self._waiters:

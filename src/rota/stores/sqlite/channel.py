@@ -105,13 +105,20 @@ class DirectChannel:
     def _has_work(self, claim: Params) -> bool:
         """Return whether the worker may have a job to claim, a queue to discover, links to settle or a timer to set."""
         queues = cast("list[str]", claim["queues"])
-        [[queue, links, *timers]] = self._read("outlook", {})
-        self._may_claim = queue is not None and (queue in queues or bool(self._read("has_queued", {"queues": queues})))
-        self._may_claim = self._may_claim or ("names" in claim and bool(self._read("limits_pending", claim)))
+        [[first_queue, pending_link, *timers]] = self._read("outlook", {})
+        if first_queue is None:
+            self._may_claim = False
+        else:
+            self._may_claim = first_queue in queues or bool(self._read("has_queued", {"queues": queues}))
+        has_limits = "names" in claim
+        if has_limits and not self._may_claim:
+            self._may_claim = bool(self._read("limits_pending", claim))
         if self._may_claim:
-            return True  # a worker that gets a job skips the other checks, so they are left to the next commit: its claim
-        before, self._timers = self._timers, timers
-        return queue is not None or links is not None or timers != before
+            # A worker that gets a job does not look at its timers. They stay unrecorded, so the claim's commit reports them.
+            return True
+        timers_changed = timers != self._timers
+        self._timers = timers
+        return first_queue is not None or pending_link is not None or timers_changed
 
 
 class CommitWatch:
@@ -143,13 +150,15 @@ class CommitWatch:
                     self.close()
                     self._file_watch = watch_files(self._files)
                 self._seen = version
-                self._active_at, self._uncommitted = monotonic(), False
+                self._active_at = monotonic()
+                self._uncommitted = False
                 if self._file_watch is not None:
                     self._file_watch.modified()  # discards the events of this commit
                 if matters is None or matters():
                     self._polls_slowly = False
                     return True
-                self._polls_slowly |= slept  # a commit from before the first sleep is usually this worker's own
+                if slept:  # a commit from before the first sleep is usually this worker's own
+                    self._polls_slowly = True
             now = monotonic()
             if now >= deadline or woken:
                 return False
@@ -175,7 +184,8 @@ class CommitWatch:
         interval = since / _BACKOFF_DIVISOR if self._uncommitted else max(4 * since, _QUIET_INTERVAL)
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, interval), self._file_watch.file)
         if self._file_watch.modified():
-            self._active_at, self._uncommitted = monotonic(), True
+            self._active_at = monotonic()
+            self._uncommitted = True
         return woken
 
 

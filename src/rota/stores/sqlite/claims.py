@@ -24,10 +24,14 @@ FIRST_QUEUED = {
 """For each call, the query that finds the row ids, and the one that selects those jobs and, for a claim, updates them."""
 FIRST_HELD = {"release_held": "release_held_by_task", "first_held_jobs": "first_held_jobs_by_task"}
 """For each call, its form that uses the index by task."""
-_SELECT, _UPDATE = slice(1), slice(1, None)
+_SELECT = slice(1)
+"""The first statement of a query, which reads the jobs."""
+_UPDATE = slice(1, None)
+"""The other statements, which claim the jobs."""
 MAX_INLINE = 65_536
 """Arguments of this many characters are faster to read directly than packed into JSON."""
 _ID, _ARGS, _PRIORITY, _DUE = 0, 3, 7, 8
+"""Columns of a claimed job."""
 
 
 def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[Row]:
@@ -35,26 +39,30 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
 
     The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
     """
-    params = {**without_paused(cursor, given), "max_inline": min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))}
-    plain_only = query == "plain_claim"
-    find, query = FIRST_QUEUED[query]
-    if find == "merge_queues" and len(params["queues"]) == 1:
-        find = "first_of_queue"
-        [params["queue"]] = params["queues"]
-    elif find == "first_skipping" and _ensure_index(cursor, "task_index_status", "create_task_index"):
-        find = "first_by_task"
-    [[params["rowids"]]] = cursor.run(find, params)
+    params = {**without_paused(cursor, given)}
+    params["max_inline"] = min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))
+    find_query, jobs_query = FIRST_QUEUED[query]
+    if find_query == "merge_queues" and len(params["queues"]) == 1:
+        find_query = "first_of_queue"
+        params["queue"] = params["queues"][0]
+    elif find_query == "first_skipping" and _ensure_index(cursor, "task_index_status", "create_task_index"):
+        find_query = "first_by_task"
+    [[rowids]] = cursor.run(find_query, params)
+    params["rowids"] = rowids
+
     status: list[Row] = []
-    if plain_only:
+    if query == "plain_claim":
         status = cursor.run("plain_claim_status", params)
-        if status and status[0][0]:  # the jobs need `admit`
+        needs_admit = status and status[0][0]
+        if needs_admit:
             return status
-    found = cursor.run(query, params, _SELECT)
+
+    found = cursor.run(jobs_query, params, _SELECT)
     if any(row[_ARGS] is None for row in found):
         found = _with_large_args(cursor, found, params["max_bytes"])
-        params["rowids"] = msgspec.json.decode(params["rowids"])[: len(found)]
+        params["rowids"] = msgspec.json.decode(rowids)[: len(found)]
     if found:
-        cursor.run(query, params, _UPDATE)
+        cursor.run(jobs_query, params, _UPDATE)
     return found + status
 
 
@@ -67,7 +75,10 @@ def first_held(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[Ro
 
 def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return a claim's parameters without the queues that are paused now, if it skips them."""
-    if not params["skip_paused"] or not (pauses := cursor.run("paused", {"now": params["now"]})):
+    if not params["skip_paused"]:
+        return params
+    pauses = cursor.run("paused", {"now": params["now"]})
+    if not pauses:
         return params
     paused = {row[0] for row in pauses}
     return {**params, "queues": [queue for queue in params["queues"] if not is_queue_paused(queue, paused)]}
@@ -87,7 +98,7 @@ def _with_large_args(cursor: Cursor, found: list[Row], max_bytes: int) -> list[R
     for row in sorted(found, key=lambda row: (-row[_PRIORITY], row[_DUE], row[_ID])):
         args = row[_ARGS]
         if args is None:
-            args = cursor.run("large_args", {"ids": [row[_ID]]})[0][1]
+            [[_, args]] = cursor.run("large_args", {"ids": [row[_ID]]})
         kept.append([*row[:_ARGS], args, *row[_ARGS + 1 :]])
         max_bytes -= len(args)
         if max_bytes <= 0:

@@ -170,8 +170,10 @@ class SqliteDatabase:
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         current_time = machine_now() if now is None else now
-        if isinstance(jobs, list) and len(jobs) == 1 and (call := insert_one_call(jobs[0], current_time, callers=False)):
-            return self._insert_one(jobs[0], call, current_time)
+        if isinstance(jobs, list) and len(jobs) == 1:
+            call = insert_one_call(jobs[0], current_time, callers=False)
+            if call:
+                return self._insert_one(jobs[0], call, current_time)
         linker = Linker(current_time)
         chunks = chunked(linker.detach(jobs))
         first = next(chunks, None)
@@ -240,7 +242,7 @@ class SqliteDatabase:
 
 
 def run_call(cursor: Cursor, query: str, params: Params) -> list[Row]:
-    """Run a named query, including those that take several on SQLite."""
+    """Run a named query, including those that SQLite implements with several queries."""
     if query == "hand_over":
         return run_handover(cursor.run, without_paused(cursor, params))
     if query in FIRST_HELD:

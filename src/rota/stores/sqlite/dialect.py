@@ -23,7 +23,10 @@ _RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
 
 
 class SqliteDialect:
-    """Ids are selected as expressions, because the caller may have registered converters for column types."""
+    """The `Dialect` of a SQLite file.
+
+    Ids are selected as expressions, because the caller may have registered converters for column types.
+    """
 
     system = "sqlite"
 
@@ -32,6 +35,7 @@ class SqliteDialect:
         self.home: str | None = None
         self._files = files
         self._checked: list[FileId | None] = []
+        """The identities of the database, its write-ahead log and the log's index at the last check."""
         self._database: FileId | None = None
         """The database file at the last check, to recognise it after a rename."""
 
@@ -47,18 +51,22 @@ class SqliteDialect:
         for text, found in zip(query_statements()[query], answers, strict=True):
             if _returns_rows(text):
                 plain = [[cell.decode() if isinstance(cell, bytes) else cell for cell in row] for row in found]
-                return list(msgspec.json.decode(plain[0][0])) if " as packed\n" in text else list(plain)
+                if " as packed\n" in text:  # the only cell holds all rows as a JSON array
+                    return list(msgspec.json.decode(plain[0][0]))
+                return list(plain)
         return []
 
     def check(self, known_as: object | None) -> Steps[None]:
-        path = _main_file((yield "files", {}))
+        files = yield "files", {}
+        path = _main_file(files)
         if self.home is None:
             self.learn()
         if path and path == self.home and self._checked_file_id(path) is not None:
             return
         if not _same_file(path, self.home or ""):
+            actual = f"the SQLite file {path}" if path else "a SQLite database in memory"
             raise WrongDatabase(
-                f"the connection leads to {f'the SQLite file {path}' if path else 'a SQLite database in memory'}, but the "
+                f"the connection leads to {actual}, but the "
                 f"store is in the SQLite file {self.home}: pass a connection to the store's own file, or make the call "
                 "without one after your commit"
             )
@@ -70,22 +78,27 @@ class SqliteDialect:
         """
         names = [path, f"{path}-wal", f"{path}-shm"]
         current = [quiet_file_id(name) or file_id(name) for name in names]
+        database = current[0]
         if current == self._checked:
-            return current[0]
-        renamed = self._database if self._database != current[0] else None
+            return database
+        previous = self._database if self._database != database else None
 
-        def stale() -> str | None:
-            return deleted_but_open(names) or (path if renamed and open_under(renamed) else None)
+        def stale_path() -> str | None:
+            """Return a path whose deleted or renamed file is still open in this process."""
+            if deleted := deleted_but_open(names):
+                return deleted
+            return path if previous and open_under(previous) else None
 
-        if stale():
+        if stale_path():
             self._files()  # makes the store reopen its own connections
-            if name := stale():
+            if name := stale_path():
                 raise StoreUnavailable(
                     f"the SQLite file {name} was deleted or replaced, and a connection of this process still uses the old one: "
                     "close all connections that were opened before, and reconnect"
                 )
-        self._checked, self._database = current, current[0]
-        return current[0]
+        self._checked = current
+        self._database = database
+        return database
 
     def meaning(self, error: BaseException) -> StoreError:
         driver = _driver_error(error)

@@ -8,7 +8,7 @@ import random
 import sqlite3
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import TypeVar
@@ -75,6 +75,7 @@ class FileEngine:
         self._openings = 0
         self._replacements = 0
         self._must_exist = False
+        """Whether the file was deleted or replaced while open, so that reopening must not create it."""
         self._check_files_at = 0.0
         self._durable_sync = "full"
         self._fork_locks: dict[int, list[threading.Lock]] = {}
@@ -106,15 +107,17 @@ class FileEngine:
             return
         taken = [lock for lock in (self._writing, self._reading) if lock.acquire(timeout=_FORK_TIMEOUT)]
         self._fork_locks[threading.get_ident()] = taken
+        has_both_locks = len(taken) == 2
         # Without a WAL, idle connections hold no locks.
-        if len(taken) == 2 and self._writer is not None and self._journal == "wal":
+        if has_both_locks and self._writer is not None and self._journal == "wal":
             self._close()
             self._paused = True
 
     def _after_fork(self) -> None:
         taken = self._fork_locks.pop(threading.get_ident(), [])
+        has_both_locks = len(taken) == 2
         try:
-            if len(taken) == 2 and self._paused and self._pid == os.getpid():
+            if has_both_locks and self._paused and self._pid == os.getpid():
                 self._paused = False
                 with suppress(RotaError), self._errors:  # the next operation retries and raises the error
                     self._open()
@@ -130,7 +133,9 @@ class FileEngine:
         self._reader: sqlite3.Connection | None = None
         self._files: OpenFiles | None = None
         self._paused = False
+        """Whether the connections were closed for a fork, and are to be reopened after it."""
         self._full_sync = True
+        """Whether the writer is set to sync each commit to disk."""
         self._pid = os.getpid()  # set last: it signals other threads that the reset is complete
 
     def _reset_if_forked(self) -> None:
@@ -168,7 +173,7 @@ class FileEngine:
         return None if files is None else files.changed()
 
     def _changed_lately(self) -> bool:
-        """Like `_changed`, but false if it was called just now. The check costs more than the rest of a poll for commits."""
+        """Like `_changed`, but return false between checks, because one costs more than the rest of a poll for commits."""
         if (now := monotonic()) < self._check_files_at:
             return False
         self._check_files_at = now + _FILE_CHECK_INTERVAL
@@ -180,12 +185,15 @@ class FileEngine:
     def _close_read_only(self) -> None:
         """Close the connections that this process opened to the file while it was read-only. The caller holds both locks."""
         self._close()
-        for known in _engines.copy().values():
-            if (engine := known()) is not None and engine._opened_read_only and engine.path == self.path:
+        for engine in _live_engines():
+            if engine._opened_read_only and engine.path == self.path:
                 engine.close_idle()
 
     def _close_stale(self, wait: bool) -> None:
-        """Close the connections to files that were deleted or replaced. The caller holds both locks."""
+        """Close the connections to files that were deleted or replaced. The caller holds both locks.
+
+        `wait` is for a caller that reopens the file: it allows the full timeout for saving the old log, and logs a warning.
+        """
         files, writer, reader = self._files, self._writer, self._reader
         if files is None or writer is None or reader is None:
             return
@@ -205,13 +213,17 @@ class FileEngine:
         return self._inspect(has_tables) or False
 
     def pending(self) -> list[Migration]:
-        seen = self._inspect(
-            lambda reader: sql_migrate.pending(Cursor(reader).run if has_tables(reader) else None, "sqlite", {})
-        )
-        return sql_migrate.pending(None, "sqlite", {}) if seen is None else seen
+        def read_pending(reader: sqlite3.Connection) -> list[Migration]:
+            run = Cursor(reader).run if has_tables(reader) else None
+            return sql_migrate.pending(run, "sqlite", {})
+
+        if (pending := self._inspect(read_pending)) is not None:
+            return pending
+        return sql_migrate.pending(None, "sqlite", {})  # there is no file yet
 
     def _schema_mismatch(self) -> SchemaMismatch | None:
         """Return the error to raise if the tables are missing or outdated."""
+        url = f"sqlite:///{self.path}"
 
         def check(reader: sqlite3.Connection) -> SchemaMismatch | None:
             if is_current(reader):
@@ -219,7 +231,6 @@ class FileEngine:
             run = Cursor(reader).run if has_tables(reader) else None
             return sql_migrate.mismatch_error(run, "sqlite", url)
 
-        url = f"sqlite:///{self.path}"
         if not self.path.exists():
             return sql_migrate.mismatch_error(None, "sqlite", url)
         return self._inspect(check)
@@ -360,8 +371,8 @@ class FileEngine:
                 return wal
             if monotonic() > deadline:
                 raise unsafe_error(self.path, reason)
-            for known in _engines.copy().values():
-                if (engine := known()) is not None and engine._changed():
+            for engine in _live_engines():
+                if engine._changed():
                     engine.close_idle()
             time.sleep(0.02)
 
@@ -394,8 +405,10 @@ class FileEngine:
             raise
         reader.execute("pragma query_only = 1")
         self._openings += 1
-        self._files, self._must_exist = files, False
-        self._reader, self._writer = reader, writer  # writer last: it signals other threads that both are open
+        self._files = files
+        self._must_exist = False
+        self._reader = reader
+        self._writer = writer  # set last: it signals other threads that both are open
         return ran
 
     def _prepare(self, writer: sqlite3.Connection) -> list[str]:
@@ -443,3 +456,10 @@ class FileEngine:
         with self._reading, self._errors:
             row: Row = self._require_open(self._reader).execute(statement).fetchone()
             return row
+
+
+def _live_engines() -> Iterator[FileEngine]:
+    """Yield this process's engines that have not been garbage collected."""
+    for reference in _engines.copy().values():
+        if (engine := reference()) is not None:
+            yield engine

@@ -15,7 +15,8 @@ _MISSING = re.compile("no such (table|column)|table .* has no column")
 def translate(error: sqlite3.Error, path: Path, timeout: float) -> StoreError:
     """Return the `StoreError` for a `sqlite3` error, with a one-line message."""
     name = getattr(error, "sqlite_errorname", "")
-    match "_".join(name.split("_")[:2]):
+    primary_code = "_".join(name.split("_")[:2])  # SQLITE_IOERR for SQLITE_IOERR_WRITE
+    match primary_code:
         case "SQLITE_FULL":
             return StoreUnavailable(f"the disk is full, so the SQLite file {path} cannot be written: free some space")
         case "SQLITE_IOERR":

@@ -57,7 +57,9 @@ class OpenFiles:
         if sys.platform == "win32":  # open files cannot be replaced there
             return None
         for name, opened in self._ids.items():
-            if (opened is None or quiet_file_id(name) != opened) and file_id(name) != opened:
+            if opened is not None and quiet_file_id(name) == opened:
+                continue
+            if file_id(name) != opened:  # `quiet_file_id` finds nothing where statx is unavailable
                 return name
         return None
 
@@ -68,8 +70,9 @@ class OpenFiles:
         deadline = monotonic() + _WITHDRAWAL_WAIT
         while self._displaced() and monotonic() < deadline:
             time.sleep(0.01)
-        deleted = file_id(self._wal) is None and not self._moved()
-        if not (deleted or (self._moved() and self._in_place(self._wal))):
+        wal_deleted = file_id(self._wal) is None and not self._moved()
+        is_separated = wal_deleted or (self._moved() and self._in_place(self._wal))
+        if not is_separated:
             return True
         [busy, *_] = writer.execute("pragma wal_checkpoint(truncate)").fetchone()
         return not busy
@@ -103,10 +106,13 @@ class OpenFiles:
         return replaced and _size(self._wal) == 0 and _has_deleted_commits(_open_files(os.getpid()), self._wal)
 
     def _moved(self) -> bool:
+        """Return whether the database was deleted, renamed or replaced."""
         return file_id(self._real) != self._database
 
     def _in_place(self, name: str) -> bool:
-        return (opened := self._ids.get(name)) is not None and file_id(name) == opened
+        """Return whether this path still leads to the file that was opened."""
+        opened = self._ids.get(name)
+        return opened is not None and file_id(name) == opened
 
 
 def _opened_id(name: str, before: FileId | None) -> FileId | None:
@@ -116,7 +122,8 @@ def _opened_id(name: str, before: FileId | None) -> FileId | None:
         return found
     files = _open_files(os.getpid())
     deleted = name not in files and f"{name} (deleted)" in files
-    return _GONE if deleted or (found is None and before is not None) else found
+    vanished = found is None and before is not None
+    return _GONE if deleted or vanished else found
 
 
 @contextmanager
@@ -167,7 +174,8 @@ def withdraw_wal(path: Path, before: Mapping[str, FileId | None]) -> str | None:
 
     This catches a deletion between `conflict` and the connection's first read. `before` is `wal_ids` from before both.
     """
-    (wal, old), _ = before.items()
+    wal, _shm = before
+    old = before[wal]
     if old is None or file_id(wal) == old or _size(wal) != 0:
         return None
     [on_database] = _lock_holders([file_id(path)])
@@ -215,7 +223,8 @@ def _lock_holders(files: Sequence[FileId | None]) -> list[set[int]]:
             for line in Path("/proc/locks").read_text().splitlines():
                 *_, pid, file, _, _ = line.split()
                 if " POSIX " in line and ":" in file:
-                    holders.setdefault(int(file.rpartition(":")[2]), set()).add(int(pid))
+                    inode = int(file.rpartition(":")[2])  # the field is major:minor:inode
+                    holders.setdefault(inode, set()).add(int(pid))
     return [set() if file is None else holders.get(file[1], set()) for file in files]
 
 

@@ -72,10 +72,13 @@ def file_system(path: Path, table: Path = Path("/proc/mounts")) -> str:
     except OSError:
         return ""
     resolved = path.resolve()
-    best, kind = -1, ""
+    # The deepest mount point that contains the path decides. Of equal ones, the last hides the others.
+    depth = -1
+    kind = ""
     for line in lines:
         _, mount, found, *_ = line.split(" ")
         point = Path(_OCTAL.sub(lambda escaped: chr(int(escaped[1], 8)), mount))  # the kernel writes a space as \040
-        if resolved.is_relative_to(point) and len(point.parts) >= best:
-            best, kind = len(point.parts), found
+        if resolved.is_relative_to(point) and len(point.parts) >= depth:
+            depth = len(point.parts)
+            kind = found
     return kind

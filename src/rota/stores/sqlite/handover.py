@@ -19,6 +19,7 @@ from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sqlite.claims import MAX_INLINE
 
 _decode = msgspec.json.Decoder(list[tuple[str, str, int, frozenset[str]]]).decode
+"""Decodes the parameter `partitions`: the limit name, key, size and tasks of each partition."""
 _ID, _ARGS, _CLAIM = 0, 3, 4
 """Columns of a claimed job."""
 
@@ -28,37 +29,59 @@ def run_handover(run: Run, params: Params) -> list[Row]:
     holding = [Partition(*row) for row in run("holding_partitions", params)]
     if not holding:
         return []
-    terms = {name: (size, tasks) for name, _, size, tasks in _decode(cast(str, params["partitions"]))}
-    sizes = {name: size for name, (size, _) in terms.items()}
-    sizes |= {name: size.most for name, text in run("overrides", {}) if isinstance(size := read_size(text), Concurrency)}
+    declared = _decode(cast(str, params["partitions"]))
+    tasks_by_limit = {name: tasks for name, _, _, tasks in declared}
+    sizes = {name: size for name, _, size, _ in declared} | _overridden_sizes(run)
     locked = count_usage(holding, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
-    free = {
-        partition: (usage.key_size.most if isinstance(usage.key_size, Concurrency) else sizes[partition.limit]) - usage.running
-        for partition, usage in locked.usage.items()
-    }
-    slots, queues = cast(int, params["limit"]), cast(list[str], params["queues"])
+    free = _free_permits(locked, sizes)
+
+    # The held jobs compete with the queued jobs, and with the held jobs of other partitions that are due for a recheck.
+    slots = cast(int, params["limit"])
+    queues = cast(list[str], params["queues"])
     many = max(0, min(max(free.values()), slots)) + 1
-    due = {
-        Partition(*row) for row in run("due_partitions", {**params, "limit": len(holding) + MAX_DUE_PARTITIONS + 1})
-    }.difference(free)
-    rivals = partitions_json([*holding, *due])
+    due_rows = run("due_partitions", {**params, "limit": len(holding) + MAX_DUE_PARTITIONS + 1})
+    others_due = {Partition(*row) for row in due_rows}.difference(free)
+    rivals = partitions_json([*holding, *others_due])
     found = run("first_waiting", {"partitions": rivals, "many": many, "queues": queues, "limit": slots})
+
     open_now = {partition for partition, state in locked.states.items() if (state.usage.closed_until or 0) <= locked.now}
     waiting: list[Waiting] = []
     held: dict[str, Partition] = {}
-    for _, _, id, task, queue, name, key, is_held in sorted(found, key=tuple):
+    for _, _, id, task, queue, name, key, is_held in sorted(found, key=tuple):  # in claim order
         partition = None if name is None else Partition(name, key)
-        waiting.append(Waiting(id, partition, partition in open_now and task in terms[name][1] and queue in queues))
+        may_take = partition in open_now and task in tasks_by_limit[name] and queue in queues
+        waiting.append(Waiting(id, partition, may_take))
         if is_held and partition is not None:
             held[id] = partition
-    blocked = len(due) > MAX_DUE_PARTITIONS or not run("worker_exists", params)
+    blocked = len(others_due) > MAX_DUE_PARTITIONS or not run("worker_exists", params)
     taken = {} if blocked else hand_over(waiting, free, slots)
+
     if stale := [id for ids in locked.stale_permits for id in msgspec.json.decode(ids)]:
         run("delete_permits", {"permit_ids": as_json(stale)})
     claimed = _claim(run, params, taken) if taken else []
+    spare = Counter(free) - Counter(taken.values())
     still_holding = {partition for id, partition in held.items() if id not in taken}
-    _update_rechecks(run, locked, Counter(free) - Counter(taken.values()), still_holding)
+    _update_rechecks(run, locked, spare, still_holding)
     return claimed
+
+
+def _overridden_sizes(run: Run) -> dict[str, int]:
+    """Return the sizes of concurrency limits that were set at run time, by limit name."""
+    sizes = {}
+    for name, text in run("overrides", {}):
+        size = read_size(text)
+        if isinstance(size, Concurrency):
+            sizes[name] = size.most
+    return sizes
+
+
+def _free_permits(locked: LockedPartitions, sizes: Mapping[str, int]) -> dict[Partition, int]:
+    """Return how many more jobs each partition allows. The size of its key overrides the size of its limit."""
+    free = {}
+    for partition, usage in locked.usage.items():
+        size = usage.key_size.most if isinstance(usage.key_size, Concurrency) else sizes[partition.limit]
+        free[partition] = size - usage.running
+    return free
 
 
 def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row]:
@@ -79,6 +102,7 @@ def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row
 
 def _update_rechecks(run: Run, locked: LockedPartitions, spare: Counter[Partition], still_holding: set[Partition]) -> None:
     """Mark the partitions that have spare permits and held jobs for a recheck, and unmark those without held jobs."""
+    # The two nulls leave `started_at` and `keep_until` unchanged. The query drops the recheck if no jobs are held.
     updates = [
         (partition.limit, partition.key, None, None, state.opens_at, locked.now)
         for partition, state in locked.states.items()

@@ -28,6 +28,7 @@ class MemoryEngine:
         check_version()
         self.users = 0
         self._inherited: list[sqlite3.Connection | None] = []
+        """The connections of parent processes, kept so that the garbage collector does not close them."""
         self._start()
 
     def _start(self) -> None:

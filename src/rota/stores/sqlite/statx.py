@@ -30,17 +30,20 @@ def quiet_file_id(path: str) -> tuple[int, int] | None:
 
 @cache
 def _statx() -> Callable[[bytes], bytes | None]:
+    """Return a function that reads the `struct statx` of a path, or returns `None` if it cannot."""
     if sys.platform != "linux":
         return lambda path: None
     try:
         import ctypes
 
-        function, buffer_type = ctypes.CDLL(None).statx, ctypes.c_char * _STATX.size
+        function = ctypes.CDLL(None).statx
+        buffer_type = ctypes.c_char * _STATX.size
     except (ImportError, OSError, AttributeError):
         return lambda path: None
 
     def call(path: bytes) -> bytes | None:
         buffer = buffer_type()
-        return None if function(_AT_FDCWD, path, 0, _STATX_INO, buffer) else buffer.raw
+        failed = function(_AT_FDCWD, path, 0, _STATX_INO, buffer)
+        return None if failed else buffer.raw
 
     return call

@@ -48,7 +48,9 @@ class SqliteWatch:
         self._commits.close()
 
     def _changed(self, ids: Collection[str]) -> list[str]:
-        found = {row[0]: row[1] for row in self._read("stream_writes", {"ids": list(ids)})}
+        """Return the jobs that have finished, are gone or have new items, and remember their numbers of writes."""
+        rows = self._read("stream_writes", {"ids": list(ids)})
+        found = {row[0]: row[1] for row in rows}  # the number of writes by job id
         changed = [id for id in ids if id not in found or found[id] != self._writes[id]]
         self._writes |= found
         return changed

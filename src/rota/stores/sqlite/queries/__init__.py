@@ -32,7 +32,8 @@ class Cursor:
             cursor = self._connection.execute(statement, params)
             if result is None and cursor.description is not None:
                 result = cursor.fetchall()
-                if cursor.description[0][0] == "packed":
+                first_column = cursor.description[0][0]
+                if first_column == "packed":  # the only cell holds all rows as a JSON array
                     result = _unpacked(result[0][0])
         return result or []
 
@@ -58,7 +59,7 @@ def bind(name: str, value: object) -> object:
 
 @cache
 def query_statements() -> dict[str, list[str]]:
-    """Return the statements of each query."""
+    """Return the statements of each query. A list is sent as JSON, so `in :ids` becomes a subquery on `json_each`."""
     return {
         name: queries.statements(_LIST.sub(r"in (select value from json_each(:\1))", text))
         for name, text in queries.load("sqlite").items()

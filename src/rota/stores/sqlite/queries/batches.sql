@@ -7,6 +7,7 @@ max
 min
 
 -- fragment: stored_wait
+-- The wait in an item's context: the number after the first comma from character 51 on. The cast ignores the text after it.
 cast(substr(context, 51 + instr(substr(context, 51, 20), ','), 20) as integer)
 
 -- name: insert_item
@@ -15,7 +16,7 @@ cast(substr(context, 51 + instr(substr(context, 51, 20), ','), 20) as integer)
 returning 1
 
 -- name: insert_item_no_returning
--- The same, for callers that can read the row count.
+-- Like `insert_item`, for callers that can read the row count.
 {insert_item}
 
 -- name: first_items

@@ -1,14 +1,14 @@
 -- SQLite's queries for dependencies, steps and sequences. The write lock excludes other writers, so nothing else is locked.
 
 -- name: await_unlocked
--- The same as `await`.
+-- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
 update rota_jobs set awaited = true where id in :ids;
 select json_group_array(json_array(id)) as packed
 from rota_jobs
 where id in :ids
 
 -- name: await_committed
--- The same as `await`.
+-- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
 update rota_jobs set awaited = true where id in :ids;
 select json_group_array(json_array(id)) as packed
 from rota_jobs
@@ -19,23 +19,45 @@ where id in :ids
 select 1 where false
 
 -- name: await_briefly_locked
--- No-op.
+-- No-op: SQLite has no row locks to wait for.
 select 1 where false
 
+-- fragment: link_entry.job
+-- The fields of an entry of `put_links`.
+json_extract(value, '$[0]')
+
+-- fragment: link_entry.name
+json_extract(value, '$[1]')
+
+-- fragment: link_entry.n
+json_extract(value, '$[2]')
+
+-- fragment: link_entry.parent
+json_extract(value, '$[3]')
+
+-- fragment: link_entry.is_strict
+json_extract(value, '$[4]')
+
+-- fragment: link_entry.output
+json_extract(value, '$[5]')
+
+-- fragment: link_entry.awaited
+json_extract(value, '$[6]')
+
 -- name: put_links
--- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. A link
--- whose parent is gone keeps the outcome that it had. With `count`, one that has ended and cancels nothing is counted.
+-- Store links, each in the stage that its parent's state calls for. `h` is the parent, if it has finished.
+-- A link whose parent is gone keeps the outcome that it had. With `count`, a link that has ended and cancels nothing is counted.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
-       json_extract(value, '$[4]'), json_extract(value, '$[5]'),
-       case when h.id is null and json_extract(value, '$[6]') then 'open'
-            when json_extract(value, '$[2]') = 0 and {is_halted} then 'open'
-            when :count and json_extract(value, '$[2]') > 0
-                 and (h.state = 'succeeded' or (h.state is not null and not json_extract(value, '$[4]'))) then 'counted'
+select {link_entry.job}, {link_entry.name}, {link_entry.n}, {link_entry.parent},
+       {link_entry.is_strict}, {link_entry.output},
+       case when h.id is null and {link_entry.awaited} then 'open'
+            when {link_entry.n} = 0 and {is_halted} then 'open'
+            when :count and {link_entry.n} > 0
+                 and (h.state = 'succeeded' or (h.state is not null and not {link_entry.is_strict})) then 'counted'
             else 'ended' end,
-       h.state, case when h.state <> 'succeeded' then h.reason end, case when json_extract(value, '$[5]') then h.result end
+       h.state, case when h.state <> 'succeeded' then h.reason end, case when {link_entry.output} then h.result end
 from json_each(:entries)
-left join rota_history as h on h.id = json_extract(value, '$[3]')
+left join rota_history as h on h.id = {link_entry.parent}
 where true
 on conflict (job, name, n) do update
 set parent = excluded.parent, stage = excluded.stage,
@@ -59,11 +81,11 @@ where id in :ids
 update rota_links set stage = :stage where rowid in :rowids
 
 -- name: subtract_waits
--- Count links of these jobs: the number by id.
+-- Subtract the links that were just counted from these jobs' `waits`. The entries are numbers of links by job id.
 update rota_jobs set waits = waits - counted.value from json_each(:entries) as counted where rota_jobs.id = counted.key
 
 -- name: lock_sequences
--- No-op.
+-- Locks nothing. It returns the isolation level with which Postgres would see every committed job.
 select 'read committed'
 
 -- name: last_tickets
@@ -78,7 +100,7 @@ from (
 )
 
 -- name: set_tickets
--- Give these jobs their places: [sequence, ticket] by id.
+-- Give these jobs their positions in their sequences: [sequence, ticket] by id.
 update rota_jobs
 set sequence = json_extract(place.value, '$[0]'), ticket = json_extract(place.value, '$[1]')
 from json_each(:entries) as place
@@ -88,15 +110,16 @@ where rota_jobs.id = place.key
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
 {insert_kept}
        j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[{end.state}]'), 'succeeded'),
-       json_extract(:entries, '$."' || j.id || '"[{end.reason}]'), json_extract(:entries, '$."' || j.id || '"[{end.result}]')
-from json_each(:ends) as e cross join rota_jobs as j
+       json_extract(:entries, '$."' || j.id || '"[{end.reason}]'),
+       json_extract(:entries, '$."' || j.id || '"[{end.result}]')
+from {ends_and_jobs}
 where (select true from rota_links where parent = e.key and n > 0 limit 1)
-  and j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
+  and {is_current_claim}
 {replace_kept}
 
 -- name: end_dropped_links
--- Give the links whose parents `drop` has just deleted their outcomes: an `End` by id, unless
--- the job succeeded without a result.
+-- Copy the outcomes of the jobs that `drop` has just deleted to the links that wait for them. `entries` has an `End` by job id,
+-- except for jobs that succeeded without a result. The unary plus keeps SQLite from searching by stage.
 update rota_links
 set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[{end.state}]'), 'succeeded'),
     reason = case when json_extract(:entries, '$."' || parent || '"[{end.state}]') <> 'succeeded'

@@ -1,5 +1,15 @@
 -- The queries of `HistoryStore`. A range is [series, first, last], and an entry is [series, position, data].
 
+-- fragment: wanted_range.series
+-- The fields of the range `wanted`.
+json_extract(wanted.value, '$[0]')
+
+-- fragment: wanted_range.first
+json_extract(wanted.value, '$[1]')
+
+-- fragment: wanted_range.last
+json_extract(wanted.value, '$[2]')
+
 -- name: read_history
 -- The rows in these ranges, and one row without a series that has the current time.
 select null, :now, null
@@ -7,8 +17,8 @@ union all
 select series, position, data
 from json_each(:ranges) as wanted
 cross join rota_metrics
-where series = json_extract(wanted.value, '$[0]')
-  and position between json_extract(wanted.value, '$[1]') and json_extract(wanted.value, '$[2]')
+where series = {wanted_range.series}
+  and position between {wanted_range.first} and {wanted_range.last}
 
 -- name: put_history
 -- Write rows, replacing those at the same positions.
@@ -29,6 +39,6 @@ where rowid in (
     select rota_metrics.rowid
     from json_each(:ranges) as wanted
     cross join rota_metrics
-    where series = json_extract(wanted.value, '$[0]')
-      and position between json_extract(wanted.value, '$[1]') and json_extract(wanted.value, '$[2]')
+    where series = {wanted_range.series}
+      and position between {wanted_range.first} and {wanted_range.last}
 )

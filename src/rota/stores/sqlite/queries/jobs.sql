@@ -30,16 +30,33 @@ select changes(), null
 -- Delete the jobs that this transaction added last. They are the last rows, because it is the only writer.
 delete from rota_jobs where rowid in (select rowid from rota_jobs order by rowid desc limit :many)
 
+-- fragment: compared.id
+-- The fields of an entry `e` of `compare`.
+json_extract(e.value, '$[0]')
+
+-- fragment: compared.task
+json_extract(e.value, '$[1]')
+
+-- fragment: compared.args
+json_extract(e.value, '$[2]')
+
+-- fragment: compared.key
+json_extract(e.value, '$[3]')
+
+-- fragment: compared.context
+json_extract(e.value, '$[4]')
+
 -- fragment: same_job
-j.task = json_extract(e.value, '$[1]') and j.args = json_extract(e.value, '$[2]') and j.context is json_extract(e.value, '$[4]')
-and (j.key is json_extract(e.value, '$[3]') or (j.key is null and j.key_waiting and j.claim > 0))
+-- Whether the stored job `j` is the job that the entry describes.
+j.task = {compared.task} and j.args = {compared.args} and j.context is {compared.context}
+and (j.key is {compared.key} or (j.key is null and j.key_waiting and j.claim > 0))
 
 -- name: compare
 -- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
 -- A key that lasts until the job starts is gone after the first claim.
-select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = json_extract(e.value, '$[0]')
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = {compared.id}
 union all
-select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = json_extract(e.value, '$[0]')
+select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = {compared.id}
 
 -- name: insert_one
 -- Insert a job, unless its id or key is taken.
@@ -84,6 +101,7 @@ with recursive merged (job, queue, priority, due, id) as (
     union all
     select j.rowid, j.queue, j.priority, j.due, j.id
     from merged as m cross join rota_jobs as j
+    -- The next job has a later id, or else a later due time, or else a lower priority. Each case is one seek in the index.
     where j.rowid = coalesce(
         (select rowid from rota_jobs
          where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due = m.due and id > m.id
@@ -98,6 +116,7 @@ with recursive merged (job, queue, priority, due, id) as (
          order by priority desc, due, id
          limit 1)
     )
+    -- By priority, due time and id.
     order by 3 desc, 4, 5
     limit :limit
 )
@@ -139,17 +158,21 @@ select id, args from rota_jobs where id in :ids
 -- No-op: a writer locks the whole file.
 select 1
 
--- fragment: current_claims
--- The jobs `j` whose claim is current, each with its entry `e`, which is an `End`.
+-- fragment: ends_and_jobs
+-- Each entry `e`, which is an `End`, with the jobs `j`. Use it with `is_current_claim`, which is the join's condition.
 json_each(:ends) as e cross join rota_jobs as j
-where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
+
+-- fragment: is_current_claim
+-- Whether `j` is the job of the entry `e`, and still runs under this worker's claim.
+j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 
 -- name: succeed
 -- Move succeeded jobs to `rota_history`, if their claim is current. The moved jobs are then
 -- among its last rows, and are the only jobs in both tables.
 {insert_finished} 'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
            json_extract(e.value, '$[{end.result}]'), json_extract(e.value, '$[{end.reason}]')
-from {current_claims};
+from {ends_and_jobs} where {is_current_claim};
+-- Return the ids of the moved jobs.
 select json_group_array(json_array(id)) as packed
 from rota_history as h
 where rowid > (select max(rowid) from rota_history) - json_array_length(:ids)
@@ -161,55 +184,70 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- name: drop
 -- Delete finished jobs that are not to be kept, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
-from {current_claims};
+from {ends_and_jobs} where {is_current_claim};
+-- End the new links to these jobs. The unary plus keeps SQLite from searching by stage.
 update rota_links
 set stage = 'ended', outcome = null
 where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
   and +stage = 'new'
-  and parent in (select j.id from {current_claims});
-delete from rota_attempts where job in (select j.id from {current_claims} and j.claim > 1);
-delete from rota_logs where (select max(rowid) from rota_logs) is not null and job in (select j.id from {current_claims});
-delete from rota_jobs where rowid in (select j.rowid from {current_claims})
+  and parent in (select j.id from {ends_and_jobs} where {is_current_claim});
+-- Delete their attempts, their logs if the store has any, and the jobs themselves.
+delete from rota_attempts where job in (select j.id from {ends_and_jobs} where {is_current_claim} and j.claim > 1);
+delete from rota_logs
+where (select max(rowid) from rota_logs) is not null and job in (select j.id from {ends_and_jobs} where {is_current_claim});
+delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim})
 
--- fragment: record_attempt
-insert into rota_attempts (job, {attempt_columns})
-select j.id, j.claim, j.claim - j.excused, j.worker, :now, json_extract(e.value, '$[{end.outcome}]'),
-           json_extract(e.value, '$[{end.took}]'),
-       json_extract(e.value, '$[{end.error_type}]'), json_extract(e.value, '$[{end.message}]'),
-           json_extract(e.value, '$[{end.trace}]'), json_extract(e.value, '$[{end.cause}]')
-from {current_claims}
+-- fragment: ended_attempt_values
+-- The values of `attempt_columns` for the job `j` and its entry `e`.
+j.claim, j.claim - j.excused, j.worker, :now,
+json_extract(e.value, '$[{end.outcome}]'),
+json_extract(e.value, '$[{end.took}]'),
+json_extract(e.value, '$[{end.error_type}]'),
+json_extract(e.value, '$[{end.message}]'),
+json_extract(e.value, '$[{end.trace}]'),
+json_extract(e.value, '$[{end.cause}]')
 
 -- name: fail
 -- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
-from {current_claims} and {is_kept};
-{record_attempt} and {is_kept};
+from {ends_and_jobs} where {is_current_claim} and {is_kept};
+insert into rota_attempts (job, {attempt_columns})
+select j.id, {ended_attempt_values}
+from {ends_and_jobs} where {is_current_claim} and {is_kept};
 {insert_finished} json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
            json_extract(e.value, '$[{end.reason}]')
-from {current_claims} and {is_kept};
-delete from rota_jobs where rowid in (select j.rowid from {current_claims} and {is_kept})
+from {ends_and_jobs} where {is_current_claim} and {is_kept};
+delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and {is_kept})
 
 -- fragment: is_kept
+-- Whether the job `j` is kept. An entry with `only_halting` keeps its job only if that halts its sequence.
 (j.halt or json_extract(e.value, '$[{end.only_halting}]') is null)
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
--- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
--- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
 select json_group_array(json_array(j.id)) as packed
-from {current_claims};
-{record_attempt};
+from {ends_and_jobs} where {is_current_claim};
+-- Record the attempts, and forget the snoozes and releases before each job's last `kept_attempts` runs.
+insert into rota_attempts (job, {attempt_columns})
+select j.id, {ended_attempt_values}
+from {ends_and_jobs} where {is_current_claim};
 delete from rota_attempts
 where (job, claim) in (
     select a.job, a.claim
-    from (select j.id, j.claim - {kept_attempts} as until from {current_claims} and j.claim > {kept_attempts}) as old
+    from (
+        select j.id, j.claim - {kept_attempts} as until
+        from {ends_and_jobs} where {is_current_claim} and j.claim > {kept_attempts}
+    ) as old
     cross join rota_attempts as a
     where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
 );
+-- Cancel the jobs whose cancellation was requested.
 {insert_finished} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
-from {current_claims} and j.cancelling;
-delete from rota_jobs where rowid in (select j.rowid from {current_claims} and j.cancelling);
+from {ends_and_jobs} where {is_current_claim} and j.cancelling;
+delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and j.cancelling);
+-- Requeue the others. A job that listens and was woken is queued. A parked job is due `:never` if it has links to wait for,
+-- or listens. A job without a wait keeps its due time.
 update rota_jobs
 set state = case when woken and requeued.listens then 'queued'
                  when requeued.wait > 0 or (requeued.parked and (waits > 0 or requeued.listens)) then 'scheduled'
@@ -224,12 +262,18 @@ set state = case when woken and requeued.listens then 'queued'
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
 from (
-    select key as id, json_extract(value, '$[{end.claim}]') as claim, json_extract(value, '$[{end.wait}]') as wait,
-           json_extract(value, '$[{end.reason}]') as reason, json_extract(value, '$[{end.excused}]') as excuse,
-           json_extract(value, '$[{end.looks}]') as looks, json_extract(value, '$[{end.cause}]') as cause,
+    select key as id,
+           json_extract(value, '$[{end.claim}]') as claim,
+           json_extract(value, '$[{end.wait}]') as wait,
+           json_extract(value, '$[{end.reason}]') as reason,
+           json_extract(value, '$[{end.excused}]') as excuse,
+           json_extract(value, '$[{end.looks}]') as looks,
+           json_extract(value, '$[{end.cause}]') as cause,
            json_extract(value, '$[{end.outcome}]') = 'released' and json_extract(value, '$[{end.took}]') = 0 as unstarted,
-           json_extract(value, '$[{end.parked}]') as parked, json_extract(value, '$[{end.keeps_start}]') as keeps_start,
-           json_extract(value, '$[{end.listens}]') as listens, json_extract(value, '$[{end.own_wait}]') as own_wait
+           json_extract(value, '$[{end.parked}]') as parked,
+           json_extract(value, '$[{end.keeps_start}]') as keeps_start,
+           json_extract(value, '$[{end.listens}]') as listens,
+           json_extract(value, '$[{end.own_wait}]') as own_wait
     from json_each(:ends)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
@@ -268,6 +312,8 @@ delete from rota_history where id in :ids and id in (select id from rota_jobs)
 state || ''
 
 -- fragment: is_recent
+-- Whether a job was enqueued within the last `span`. The first condition lets the index of ids find these jobs: it builds the
+-- lowest UUIDv7 of five seconds before the period, which allows for clock skew. Such an id begins with 48 bits of milliseconds.
 id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
 and created_at > :now - :span
 
@@ -295,9 +341,11 @@ select 1
 select 1
 
 -- fragment: keeps_timers
+-- Whether the caller must set its own timers for due and expiring jobs. On SQLite every worker does.
 true
 
 -- fragment: partition_is_due
+-- Whether the partition `r` is due for a recheck, and this worker knows its limit or the task of one of its held jobs.
 look_at <= :now
   and (
       name in :names
@@ -314,23 +362,23 @@ look_at <= :now
 select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null
 
 -- fragment: held_queues
--- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
-with recursive hop (name, key, queue) as (
-    select json_extract(o.value, '$[0]'), json_extract(o.value, '$[1]'),
-           (select min(queue)
-            from rota_jobs
-            where state = 'held' and held_limit = json_extract(o.value, '$[0]') and held_key = json_extract(o.value, '$[1]'))
-    from json_each(:partitions) as o
-    union all
-    select name, key,
-           (select min(queue)
-            from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
-    from hop
-    where queue is not null
-)
+-- The recursive query of `hop (name, key, queue)`: the queues in which these partitions hold jobs, found with a skip scan of
+-- the index. The last row of each partition has a null queue.
+select {asked_partition.name}, {asked_partition.key},
+       (select min(queue)
+        from rota_jobs
+        where state = 'held' and held_limit = {asked_partition.name} and held_key = {asked_partition.key})
+from json_each(:partitions) as o
+union all
+select name, key,
+       (select min(queue)
+        from rota_jobs
+        where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
+from hop
+where queue is not null
 
 -- fragment: partition_is_idle
+-- Whether a partition has no held jobs, no start to remember, no cooldown and no running job.
 look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now
@@ -350,9 +398,12 @@ select name from sqlite_master where type = 'table'
 pragma database_list
 
 -- fragment: job_size
-500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0) + coalesce((
+-- A job's approximate size in characters, with its attempts and logs. The numbers stand for the small columns of a row.
+500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0)
++ coalesce((
     select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0)) from rota_attempts where job = id
-), 0) + coalesce((select sum(length(data)) from rota_logs where job = id), 0)
+), 0)
++ coalesce((select sum(length(data)) from rota_logs where job = id), 0)
 
 -- fragment: held_by
 -- The limit and key of the partition that holds an imported job.

@@ -13,6 +13,7 @@ rota_keys as k on k.task = e.task and k.key = e.key
 (task, key) in (select task, key from rota_keys where expires_at <= :now limit :limit)
 
 -- fragment: request_has_job
+-- Whether one of the jobs of a request's key is still stored.
 exists (
     select 1 from json_each(jobs) as e
     where exists (select 1 from rota_jobs as j where j.id = e.value) or exists (select 1 from rota_history as h where h.id = e.value)

@@ -1,8 +1,8 @@
 -- SQLite's queries for workers and their leases.
 
 -- name: record_starts
--- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
--- at most once stays. Returns the claim under which each job started.
+-- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. A job that runs at most once keeps
+-- its earlier start. Returns the claim under which each job started.
 update rota_jobs
 set started = case when at_most_once then started else rota_jobs.claim end, at_most_once = at_most_once or entry.once
 from (

@@ -5,10 +5,11 @@
 200
 
 -- fragment: skipped_tasks
+-- The queue and the name of each task in `skip`.
 select s.key, t.value from json_each(:skip) as s cross join json_each(s.value) as t
 
 -- name: has_queued_skipping
--- Like `has_queued`. A long backlog is left to the claim.
+-- Like `has_queued`, without the skipped tasks. With a long backlog it always returns a row, and the claim does the search.
 select 1
 from json_each(:queues) as q
 where {has_long_backlog} or exists (
@@ -45,7 +46,7 @@ exists (select 1 from rota_jobs where state = 'queued' and worker is null limit 
 {has_task_index} and not {has_long_backlog}
 
 -- fragment: in_task_index
--- No other query has this expression, so no other plan changes with the index.
+-- Whether a job is queued. The empty string makes an expression that no other query has, so the index changes no other plan.
 '' || state = 'queued' and worker is null
 
 -- name: task_index_status
@@ -57,11 +58,11 @@ select {has_task_index}, {has_long_backlog}
 create index if not exists rota_jobs_ready_by_task on rota_jobs (queue, task, priority desc, due, id) where {in_task_index}
 
 -- name: drop_task_index
--- Drop that index.
+-- Drop the index by task.
 drop index if exists rota_jobs_ready_by_task
 
 -- name: first_by_task
--- Like `first_skipping`, along that index. It reads one job of each skipped task.
+-- Like `first_skipping`, using the index by task. It reads one job of each skipped task.
 with recursive lane (queue, task) as (
     select q.value, (select min(task) from rota_jobs where queue = q.value and {in_task_index}) from json_each(:queues) as q
     union all

@@ -4,12 +4,13 @@
 -- Those of these partitions that hold jobs: [name, key, …].
 select r.name, r.key
 from json_each(:partitions) as o
-cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
+cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
 where r.look_at is not null
 
 -- name: first_waiting
 -- The first held jobs per queue of these partitions, [name, key], and the first queued jobs of these queues.
-{held_queues}
+-- The priority is negated, so that sorting the rows gives the claim order.
+with recursive hop (name, key, queue) as ({held_queues})
 select json_group_array(json_array(-priority, due, id, task, queue, held_limit, held_key, state = 'held')) as packed
 from rota_jobs
 where rowid in (

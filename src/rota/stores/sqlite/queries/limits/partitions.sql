@@ -1,13 +1,13 @@
 -- SQLite's queries for limits and their partitions.
 
 -- name: candidates
--- Those jobs as they will be once claimed, and the partition that last held each.
+-- The jobs with these row ids as they will be once claimed, and the partition that last held each.
 select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
 where rowid in :rowids
 
 -- name: any_partition_due
--- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+-- Whether any partition is due for a recheck by this worker.
 select 1 from rota_rooms as r where {partition_is_due} limit 1
 
 -- name: due_partitions
@@ -22,15 +22,25 @@ from json_each(:partitions)
 where true
 on conflict do nothing
 
+-- fragment: asked_partition.name
+-- The fields of an entry `o` of the parameter `partitions`. Only `partition_usage` has the third.
+json_extract(o.value, '$[0]')
+
+-- fragment: asked_partition.key
+json_extract(o.value, '$[1]')
+
+-- fragment: asked_partition.threshold
+json_extract(o.value, '$[2]')
+
 -- name: partition_usage
 -- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
 -- are counted, and the ids of permit rows without a running job are returned.
 with part as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
-           json_extract(o.value, '$[2]') as threshold,
+           {asked_partition.threshold} as threshold,
            (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
     from json_each(:partitions) as o
-    cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
+    cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
 ), recorded as materialized (
     select part.*, p.id as permit_row, p.adopted,
            (select count(({permit_job})) from json_each(p.jobs) as permit) as running
@@ -68,18 +78,43 @@ from (
 ) as by
 where rota_jobs.id = by.id
 
+-- fragment: partition_update.name
+-- The fields of an entry of `update_partitions`.
+json_extract(value, '$[0]')
+
+-- fragment: partition_update.key
+json_extract(value, '$[1]')
+
+-- fragment: partition_update.started_at
+json_extract(value, '$[2]')
+
+-- fragment: partition_update.keep_until
+json_extract(value, '$[3]')
+
+-- fragment: partition_update.opens_at
+json_extract(value, '$[4]')
+
+-- fragment: partition_update.look_at
+json_extract(value, '$[5]')
+
+-- fragment: partition_update.used
+json_extract(value, '$[6]')
+
+-- fragment: partition_update.wanted
+json_extract(value, '$[7]')
+
 -- name: update_partitions
--- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
--- recheck. Without a start, the last one stays, with its `used`.
+-- Update partitions. A partition that holds no jobs gets no recheck. If an entry has no `started_at`, the partition keeps its
+-- last start and its `used`.
 insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
-select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
-       json_extract(value, '$[4]'),
+select {partition_update.name}, {partition_update.key}, {partition_update.started_at}, {partition_update.keep_until},
+       {partition_update.opens_at},
        case when exists (
            select 1
            from rota_jobs
-           where state = 'held' and held_limit = json_extract(value, '$[0]') and held_key = json_extract(value, '$[1]')
-       ) then json_extract(value, '$[5]') end,
-       json_extract(value, '$[6]'), json_extract(value, '$[7]')
+           where state = 'held' and held_limit = {partition_update.name} and held_key = {partition_update.key}
+       ) then {partition_update.look_at} end,
+       {partition_update.used}, {partition_update.wanted}
 from json_each(:partitions)
 where true
 on conflict (name, key) do update
@@ -90,8 +125,8 @@ set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesc
 
 -- name: release_held
 -- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
--- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
-{held_queues}
+-- It passes over the tasks in `skip` and, if `worker` is not null, the tasks that this worker does not know.
+with recursive hop (name, key, queue) as ({held_queues})
 update rota_jobs
 set state = 'queued'
 where rowid in (
@@ -121,6 +156,13 @@ from (
 ) as cooldown
 where rota_rooms.name = cooldown.name and rota_rooms.key = cooldown.key
 
+-- fragment: charge_entry.job
+-- The attempt that an entry `e` of `charge` names.
+json_extract(e.value, '$[4]')
+
+-- fragment: charge_entry.claim
+json_extract(e.value, '$[5]')
+
 -- name: charge
 -- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
 -- names a job applies only if that claim is current.
@@ -130,8 +172,9 @@ from (
     select json_extract(value, '$[0]') as name, json_extract(value, '$[1]') as key, sum(json_extract(value, '$[2]')) as units,
            max(json_extract(value, '$[3]')) as span
     from json_each(:entries) as e
+    -- An entry without a job always applies.
     where json_extract(value, '$[4]') is null or exists (
-        select 1 from rota_jobs where id = json_extract(e.value, '$[4]') and worker = :worker and claim = json_extract(e.value, '$[5]')
+        select 1 from rota_jobs where id = {charge_entry.job} and worker = :worker and claim = {charge_entry.claim}
     )
     group by 1, 2
 ) as charge
@@ -148,7 +191,7 @@ set look_at = :now
 where rowid in (
     select r.rowid
     from json_each(:partitions) as o
-    cross join rota_rooms as r on r.name = json_extract(o.value, '$[0]') and r.key = json_extract(o.value, '$[1]')
+    cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
     where r.look_at > :now
 )
 

@@ -13,7 +13,7 @@ exists (select 1 from rota_jobs where state = 'held' limit 1 offset {max_skipped
 {has_held_index} and not {has_long_held_backlog}
 
 -- fragment: in_held_index
--- No other query has this expression, so no other plan changes with the index.
+-- Whether a job is held. The empty string makes an expression that no other query has, so the index changes no other plan.
 '' || state = 'held'
 
 -- name: held_index_status
@@ -26,37 +26,42 @@ create index if not exists rota_jobs_held_by_task on rota_jobs (held_limit, held
 where {in_held_index}
 
 -- name: drop_held_index
--- Drop that index.
+-- Drop the index of held jobs by task.
 drop index if exists rota_jobs_held_by_task
 
 -- fragment: in_held_lanes
+-- Whether a job is held in the partition and queue of `lane`.
 held_limit = lane.name and held_key = lane.key and queue = lane.queue and {in_held_index}
 
--- fragment: first_held_by_task
--- Defines `ranked`: the first held jobs of each task that is not skipped, with their positions in their partition and queue.
-{held_queues}, lane (name, key, queue, task) as (
-    select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes}) from hop as lane
-    union all
-    select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes} and task > lane.task)
-    from lane
-    where task is not null
-), ranked as (
-    select lane.name, lane.key, j.queue, j.priority, j.fair, j.due, j.id,
-           row_number() over (partition by lane.name, lane.key, j.queue order by j.priority desc, j.due, j.id) as position
-    from (select * from lane where {is_not_skipped}) as lane cross join rota_jobs as j
-    where j.rowid in (
-        select rowid from rota_jobs where {in_held_lanes} and task = lane.task order by priority desc, due, id limit :many
-    )
+-- fragment: held_lanes
+-- The recursive query of `lane (name, key, queue, task)`: the tasks that have held jobs in each partition and queue of `hop`.
+select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes}) from hop as lane
+union all
+select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes} and task > lane.task)
+from lane
+where task is not null
+
+-- fragment: ranked_held_jobs
+-- The first held jobs of each task in `lane` that is not skipped, with their positions in their partition and queue.
+select lane.name, lane.key, j.queue, j.priority, j.fair, j.due, j.id,
+       row_number() over (partition by lane.name, lane.key, j.queue order by j.priority desc, j.due, j.id) as position
+from (select * from lane where {is_not_skipped}) as lane cross join rota_jobs as j
+where j.rowid in (
+    select rowid from rota_jobs where {in_held_lanes} and task = lane.task order by priority desc, due, id limit :many
 )
 
 -- name: release_held_by_task
--- Like `release_held` without a `worker`, along that index.
-{first_held_by_task}
+-- Like `release_held` without a `worker`, using the index of held jobs by task.
+with recursive hop (name, key, queue) as ({held_queues}),
+lane (name, key, queue, task) as ({held_lanes}),
+ranked as ({ranked_held_jobs})
 update rota_jobs set state = 'queued' where id in (select id from ranked where position <= :many) returning queue, task
 
 -- name: first_held_jobs_by_task
--- Like `first_held_jobs`, along that index.
-{first_held_by_task}
+-- Like `first_held_jobs`, using the index of held jobs by task.
+with recursive hop (name, key, queue) as ({held_queues}),
+lane (name, key, queue, task) as ({held_lanes}),
+ranked as ({ranked_held_jobs})
 select json_group_array(json_array(name, key, queue, priority, coalesce(fair, ''), due, id)) as packed
 from ranked
 where position <= :many
