@@ -87,7 +87,7 @@ async def arows_of(
     app: Rota, connection: object, task: str | None = None, states: tuple[State, ...] = ALL, *, parents: bool = False
 ) -> list[JobRow]:
     if connection is None:
-        return await app._client.in_thread(lambda: rows_of(app, None, task, states, parents=parents))
+        return await app._client.in_thread(lambda: rows_of(app, connection, task, states, parents=parents))
     adapter = async_adapter(connection, "assert_enqueued")
     found = await arun_steps(
         await app._client.in_thread(app._lazy_store.open_for_transaction), adapter, _find_steps(task, states, parents)
