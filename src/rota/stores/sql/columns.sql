@@ -62,11 +62,6 @@ on conflict do nothing
 -- The assignments that claim a job. A unique key that holds only while the job waits is released.
 worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when key_waiting then null else key end
 
--- fragment: insert_finished
--- Copies the job `j` to the table of finished jobs. Its state, due time, finish time, duration, result and reason must follow.
-insert into rota_history ({kept_columns}, ticket, state, due, finished_at, took, result, reason)
-select {j.kept_columns}, j.ticket,
-
 -- fragment: own_due
 -- The due time that a job would have if it did not wait for other jobs.
 case when (waits > 0 or listening) and due = :never then coalesce(not_before, created_at) else due end
@@ -87,3 +82,11 @@ where id in :ids and outdated is not true
   and (debounce_key is null or (select true from rota_jobs where debounce_key = h.debounce_key and task = h.task limit 1) is null)
 order by case when debounce_key is not null then created_at end desc, id
 on conflict do nothing
+
+-- fragment: history_columns
+-- What is stored of a job that finishes: first the `copied_values`, and then six columns about its end.
+{kept_columns}, ticket, state, due, finished_at, took, result, reason
+
+-- fragment: copied_values
+-- The values that the unfinished job `j` keeps when it finishes.
+{j.kept_columns}, j.ticket

@@ -40,7 +40,10 @@ with this_worker as (select id from rota_workers where id = :worker for key shar
 update rota_jobs set {set_item_claimed}
 where exists (select 1 from this_worker)
   and id = any(array(
-      with listed as (select id, octet_length(args) as size {joining_items} for update skip locked)
+      with listed as (
+          select id, octet_length(args) as size from rota_jobs where {joins_claim} order by due, id limit :limit
+          for update skip locked
+      )
       {ids_within_max_bytes}
   ))
 returning {claimed_columns}

@@ -131,7 +131,8 @@ where id in :ids
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
-{insert_kept}
+insert into rota_links ({kept_outcome_columns})
+select {constant_values},
        id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> {end.state}, 'succeeded'),
        (:entries -> (id::text)) ->> {end.reason}, (:entries -> (id::text)) ->> {end.result}
 from rota_jobs as j

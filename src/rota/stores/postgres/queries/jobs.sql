@@ -278,7 +278,9 @@ id in :ids and worker = :worker and claim = ({end_of_job} ->> {end.claim})::inte
 -- name: succeed
 -- Move succeeded jobs to `rota_history`, if their claim is current.
 with done as (delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry)
-{insert_finished} 'succeeded', due, (select :now), (entry ->> {end.took})::bigint, entry ->> {end.result}, entry ->> {end.reason}
+insert into rota_history ({history_columns})
+select {copied_values},
+       'succeeded', due, (select :now), (entry ->> {end.took})::bigint, entry ->> {end.result}, entry ->> {end.reason}
 from done as j
 returning id
 
@@ -307,7 +309,9 @@ with done as (
            entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
     from done
 )
-{insert_finished} entry ->> {end.state}, due, (select :now), (entry ->> {end.took})::bigint, null, entry ->> {end.reason}
+insert into rota_history ({history_columns})
+select {copied_values},
+       entry ->> {end.state}, due, (select :now), (entry ->> {end.took})::bigint, null, entry ->> {end.reason}
 from done as j
 returning id
 
@@ -354,7 +358,9 @@ with owned as materialized (
 ), cancelled as (
     delete from rota_jobs where id = any(array(select id from owned where cancelling)) returning *
 ), kept as (
-    {insert_finished} 'cancelled', due, :now, ({end_of_job} ->> {end.took})::bigint, null, 'cancelled while running'
+    insert into rota_history ({history_columns})
+    select {copied_values},
+           'cancelled', due, :now, ({end_of_job} ->> {end.took})::bigint, null, 'cancelled while running'
     from cancelled as j
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
@@ -411,7 +417,9 @@ select id, claim from rota_jobs where id in :ids and worker = :worker for update
 -- name: finalize
 -- Move unfinished jobs to `rota_history` in a final state. A job that waited for other jobs gets its own due time back.
 with done as (delete from rota_jobs where id in :ids returning *)
-{insert_finished} :state, {own_due}, :now, null, null, :reason
+insert into rota_history ({history_columns})
+select {copied_values},
+       :state, {own_due}, :now, null, null, :reason
 from done as j
 
 -- name: lock_unfinished

@@ -6,8 +6,8 @@ select entry ->> 0 as task, entry ->> 1 as key, (entry ->> 2)::uuid as job, (ent
        (entry ->> 7)::bigint as span
 from jsonb_array_elements(:entries) as entry
 
--- fragment: key_of_entry
-lateral (select * from rota_keys where task = e.task and key = e.key offset 0) as k
+-- fragment: join_key_of_entry
+cross join lateral (select * from rota_keys where task = e.task and key = e.key offset 0) as k
 
 -- fragment: first_expired_keys
 -- It skips those that an insert is taking.

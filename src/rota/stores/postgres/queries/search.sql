@@ -72,23 +72,38 @@ count(*), min(id::text collate "C"), max(id::text collate "C"), string_agg(id::t
 -- The first 200 characters of `rota.user` in a job's context.
 left(substring(context collate "C" from '^.*"rota[.]user":"([^"]*)"'), 200)
 
--- fragment: newest_owned
--- The rest of a query for an owner's newest jobs. With an equality, the planner could walk the primary key instead.
-strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
-and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
-order by {owner} desc, id desc
+-- fragment: job_text
+-- The searched values, joined by spaces.
+concat_ws(' ', {searched_values})
+
+-- fragment: scan_newest
+-- Postgres merges the parts of a union only if each has its own order.
+({older_unfinished} order by id desc limit :limit)
+union all
+({older_finished} order by id desc limit :limit)
+union all
+({older_failed} order by id desc limit :limit)
+union all
+({older_cancelled} order by id desc limit :limit)
+order by id desc
 limit :limit
 
--- fragment: joined
--- Begins the call that joins the values of `job_text`.
-concat_ws(' ',
+-- fragment: scan_oldest
+({newer_unfinished} order by id limit :limit)
+union all
+({newer_finished} order by id limit :limit)
+union all
+({newer_failed} order by id limit :limit)
+union all
+({newer_cancelled} order by id limit :limit)
+order by id
+limit :limit
 
--- fragment: part
--- Begins a part of an ordered union. Postgres merges only parts that have their own order.
-(select
+-- fragment: is_owned_match
+-- Whether a job is the owner's, and matches the filter. With an equality, the planner could walk the primary key instead.
+strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
 
--- fragment: end_newest
-order by id desc limit :limit)
-
--- fragment: end_oldest
-order by id limit :limit)
+-- fragment: owned_order
+-- The sort key with which the owner indexes give the newest jobs first.
+{owner} desc, id desc

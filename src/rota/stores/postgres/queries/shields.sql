@@ -32,7 +32,8 @@ select id from owned except select id from changed
 
 -- name: mark_links
 -- Like `mark_steps`, which a shielded job gets when its shield is lowered.
-{mark_steps} and not {is_shielded}
+update rota_jobs set {steps_mark}
+where {needs_steps_mark} and not {is_shielded}
 
 -- name: isolation_level
 -- The isolation level of the transaction. Unlike a query, this takes no snapshot, so `set transaction` may follow.

@@ -34,16 +34,13 @@ coalesce(:run_at, :now + :delay) + case when coalesce(:run_at - :now, :delay) > 
 {in_group} and worker is null and due <= (select :now) + :wait
 and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 
--- fragment: joining_items
--- The items of an `ItemClaim`, as the rest of a `select` after its columns. The bound `until` on retried items keeps the search
--- from passing a backlog of new ones.
-from rota_jobs
-where {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
+-- fragment: joins_claim
+-- Whether a job is an item of an `ItemClaim`. The bound `until` on retried items keeps the search from passing a backlog of new
+-- ones.
+{may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
   and coalesce(spared, 0) = :spared
   and exists (select 1 from rota_workers where id = :worker)
   and not exists (select 1 from rota_queues where name in :names and (paused_until is null or paused_until > :now))
-order by due, id
-limit :limit
 
 -- fragment: set_item_claimed
 {set_claimed}, state = 'queued', due = case when due > :now then :now else due end, held_limit = null, held_key = null,

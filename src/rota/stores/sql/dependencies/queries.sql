@@ -188,7 +188,8 @@ returning 1
 
 -- name: mark_saved_step
 -- Like `mark_steps`, if the job has this step.
-{mark_steps} and exists (select 1 from rota_links where job = :job_id and name = :name and n = 0)
+update rota_jobs set {steps_mark}
+where {needs_steps_mark} and exists (select 1 from rota_links where job = :job_id and name = :name and n = 0)
 
 -- name: add_waits
 -- Add to the number of links that a running job has not counted.
@@ -360,17 +361,21 @@ select distinct parent from rota_links where parent in :ids and n > 0
 -- Those of these jobs that have a link.
 select distinct job from rota_links where job in :ids
 
--- fragment: insert_kept
--- Begins the insert of kept outcomes. The parent, the name, the outcome, the reason and the result must follow.
-insert into rota_links (job, n, is_strict, output, stage, parent, name, outcome, reason, result)
-select {no_job}, 0, false, false, 'counted',
+-- fragment: kept_outcome_columns
+-- The columns of a kept outcome: first those of `constant_values`, and then five about the parent.
+job, n, is_strict, output, stage, parent, name, outcome, reason, result
+
+-- fragment: constant_values
+-- The values that all kept outcomes have in common.
+{no_job}, 0, false, false, 'counted'
 
 -- fragment: replace_kept
 on conflict (job, name, n) do update set outcome = excluded.outcome, reason = excluded.reason, result = excluded.result
 
 -- name: keep_outcomes
 -- Keep the outcomes of those of these finished jobs that have followers.
-{insert_kept}
+insert into rota_links ({kept_outcome_columns})
+select {constant_values},
        id, id || ' ' || task, state, reason, result
 from rota_history as h
 where id in :ids and (select true from rota_links where parent = h.id and n > 0 limit 1)
@@ -378,7 +383,8 @@ where id in :ids and (select true from rota_links where parent = h.id and n > 0 
 
 -- name: load_kept_outcome
 -- Import a kept outcome.
-{insert_kept}
+insert into rota_links ({kept_outcome_columns})
+select {constant_values},
        :job_id, :job_id || ' ' || :task, :state, :reason, :result
 where true
 {replace_kept}

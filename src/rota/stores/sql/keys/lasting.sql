@@ -30,7 +30,7 @@ select task, key, job, :now, :now + span, digest, jobs from ({key_entries}) as e
 
 -- name: find_keys
 -- The current time with each of these keys that is stored.
-select :now, {key_columns} from ({key_entries}) as e cross join {key_of_entry}
+select :now, {key_columns} from ({key_entries}) as e {join_key_of_entry}
 
 -- name: list_keys
 -- The keys that follow this one.

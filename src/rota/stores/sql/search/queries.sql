@@ -102,10 +102,10 @@ select queue, task, min(due)
 from (select queue, task, due from rota_history where {final_state} = :state order by finished_at limit :limit) as earliest
 group by queue, task
 
--- fragment: job_text
--- The text in which a search looks: these values of the job `j`, joined by spaces. `joined` opens the call that ends here.
-{joined} id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
-         case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end)
+-- fragment: searched_values
+-- The nine values of the job `j` in which a search looks. Each database joins them into `job_text`.
+id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
+case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end
 
 -- fragment: may_match
 -- Whether the job `j` has the queue and the task, and passes a `TextFilter` if there is one. `like` is the quickest
@@ -133,53 +133,46 @@ select {scan_summary} from ({scan_newest}) as step
 -- The same in ascending order.
 select {scan_summary} from ({scan_oldest}) as step
 
--- fragment: scan_newest
--- The union of four queries, each between `part` and `end_newest`, which put it in the form that the database can merge: the
--- unfinished jobs, all finished jobs, the failed ones and the cancelled ones. The last two have indexes of their own, which are
+-- fragment: older_unfinished
+-- Each database merges these four queries into `scan_newest`. Failed and cancelled jobs have indexes of their own, which are
 -- used unless succeeded jobs are wanted too.
-{part} id, {may_match} as matches
+select id, {may_match} as matches
 from rota_jobs as j
 where :among_live and id < :before and (worker is null and state in :states or worker is not null and 'running' in :states)
   and (not :attempted or {is_attempted})
-{end_newest}
-union all
-{part} id, state in :states and {may_match} from rota_history as j where :among_finished and id < :before
-{end_newest}
-union all
-{part} id, {may_match}
+
+-- fragment: older_finished
+select id, state in :states and {may_match} from rota_history as j where :among_finished and id < :before
+
+-- fragment: older_failed
+select id, {may_match}
 from rota_history as j
 where not :among_finished and 'failed' in :states and state = 'failed' and id < :before
-{end_newest}
-union all
-{part} id, {may_match}
+
+-- fragment: older_cancelled
+select id, {may_match}
 from rota_history as j
 where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id < :before
-{end_newest}
-order by id desc
-limit :limit
 
--- fragment: scan_oldest
--- The same in ascending order.
-{part} id, {may_match} as matches
+-- fragment: newer_unfinished
+-- The same four queries for `scan_oldest`.
+select id, {may_match} as matches
 from rota_jobs as j
 where :among_live and id > :before and (worker is null and state in :states or worker is not null and 'running' in :states)
   and (not :attempted or {is_attempted})
-{end_oldest}
-union all
-{part} id, state in :states and {may_match} from rota_history as j where :among_finished and id > :before
-{end_oldest}
-union all
-{part} id, {may_match}
+
+-- fragment: newer_finished
+select id, state in :states and {may_match} from rota_history as j where :among_finished and id > :before
+
+-- fragment: newer_failed
+select id, {may_match}
 from rota_history as j
 where not :among_finished and 'failed' in :states and state = 'failed' and id > :before
-{end_oldest}
-union all
-{part} id, {may_match}
+
+-- fragment: newer_cancelled
+select id, {may_match}
 from rota_history as j
 where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
-{end_oldest}
-order by id
-limit :limit
 
 -- name: scan_scheduled
 -- The due times and ids of the next scheduled jobs, each with whether it has the queue and the task.
@@ -195,13 +188,17 @@ select id from (
     select * from (
         select id
         from rota_jobs
-        where :among_live and {job_state} in :states and {newest_owned}
+        where :among_live and {job_state} in :states and {is_owned_match}
+        order by {owned_order}
+        limit :limit
     ) as live
     union all
     select * from (
         select id
         from rota_history
-        where :among_finished and state in :states and {newest_owned}
+        where :among_finished and state in :states and {is_owned_match}
+        order by {owned_order}
+        limit :limit
     ) as finished
 ) as either
 order by id desc

@@ -1,16 +1,22 @@
 -- The named queries that save the steps of a job, on Rota's connection or the caller's.
 
--- fragment: mark_steps
-update rota_jobs set waits = coalesce(waits, 0), expires_at = null
-where id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
+-- fragment: steps_mark
+-- The assignments that mark a job as having steps. It has started, so it no longer expires.
+waits = coalesce(waits, 0), expires_at = null
+
+-- fragment: needs_steps_mark
+-- Whether a job is one of these, has this claim, and lacks that mark.
+id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
 
 -- name: mark_steps
 -- Make a running job's links end with it. It has started, so it no longer expires.
-{mark_steps}
+update rota_jobs set {steps_mark}
+where {needs_steps_mark}
 
 -- name: mark_links
 -- Like `mark_steps`, for links that may be added while the task's transaction is open.
-{mark_steps}
+update rota_jobs set {steps_mark}
+where {needs_steps_mark}
 
 -- name: holds_claim
 -- Whether this claim is current. It takes no lock, which would last as long as the caller's transaction.

@@ -22,7 +22,11 @@ returning 1
 -- name: first_items
 -- The row ids of the items of an `ItemClaim`, in claim order.
 select json_group_array(number)
-from (select number from (select rowid as number, priority, due, id {joining_items}) order by priority desc, due, id)
+from (
+    select number
+    from (select rowid as number, priority, due, id from rota_jobs where {joins_claim} order by due, id limit :limit)
+    order by priority desc, due, id
+)
 
 -- name: claim_items
 -- Claim the items with these row ids, which were found in this transaction.

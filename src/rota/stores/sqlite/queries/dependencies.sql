@@ -108,7 +108,8 @@ where rota_jobs.id = place.key
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
-{insert_kept}
+insert into rota_links ({kept_outcome_columns})
+select {constant_values},
        j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[{end.state}]'), 'succeeded'),
        json_extract(:entries, '$."' || j.id || '"[{end.reason}]'),
        json_extract(:entries, '$."' || j.id || '"[{end.result}]')

@@ -169,7 +169,9 @@ j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.
 -- name: succeed
 -- Move succeeded jobs to `rota_history`, if their claim is current. The moved jobs are then
 -- among its last rows, and are the only jobs in both tables.
-{insert_finished} 'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
+insert into rota_history ({history_columns})
+select {copied_values},
+       'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
            json_extract(e.value, '$[{end.result}]'), json_extract(e.value, '$[{end.reason}]')
 from {ends_and_jobs} where {is_current_claim};
 -- Return the ids of the moved jobs.
@@ -214,7 +216,9 @@ from {ends_and_jobs} where {is_current_claim} and {is_kept};
 insert into rota_attempts (job, {attempt_columns})
 select j.id, {ended_attempt_values}
 from {ends_and_jobs} where {is_current_claim} and {is_kept};
-{insert_finished} json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
+insert into rota_history ({history_columns})
+select {copied_values},
+       json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
            json_extract(e.value, '$[{end.reason}]')
 from {ends_and_jobs} where {is_current_claim} and {is_kept};
 delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and {is_kept})
@@ -243,7 +247,9 @@ where (job, claim) in (
     where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
 );
 -- Cancel the jobs whose cancellation was requested.
-{insert_finished} 'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
+insert into rota_history ({history_columns})
+select {copied_values},
+       'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
 from {ends_and_jobs} where {is_current_claim} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and j.cancelling);
 -- Requeue the others. A job that listens and was woken is queued. A parked job is due `:never` if it has links to wait for,
@@ -296,7 +302,9 @@ select changes()
 
 -- name: finalize
 -- Move unfinished jobs to `rota_history` in a final state. A job that waited for other jobs gets its own due time back.
-{insert_finished} :state, {own_due}, :now, null, null, :reason
+insert into rota_history ({history_columns})
+select {copied_values},
+       :state, {own_due}, :now, null, null, :reason
 from rota_jobs as j
 where id in :ids;
 delete from rota_jobs where id in :ids

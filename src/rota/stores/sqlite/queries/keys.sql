@@ -6,8 +6,8 @@ select json_extract(value, '$[0]') as task, json_extract(value, '$[1]') as key, 
        nullif(json_extract(value, '$[6]'), '[]') as jobs, json_extract(value, '$[7]') as span
 from json_each(:entries)
 
--- fragment: key_of_entry
-rota_keys as k on k.task = e.task and k.key = e.key
+-- fragment: join_key_of_entry
+cross join rota_keys as k on k.task = e.task and k.key = e.key
 
 -- fragment: first_expired_keys
 (task, key) in (select task, key from rota_keys where expires_at <= :now limit :limit)

@@ -33,24 +33,39 @@ glob
 -- fragment: scan_summary
 count(*), min(id), max(id), group_concat(id) filter (where matches)
 
--- fragment: newest_owned
--- The rest of a query for an owner's newest jobs. It repeats the expressions of the owner indexes.
-instr(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
-and case when json_valid(context) then substr(json_extract(context, '$."rota.user"'), 1, 200) end = substr(:owner, 1, 200)
-and id < :before
+-- fragment: job_text
+-- The searched values, joined by spaces.
+printf('%s %s %s %s %s %s %s %s %s', {searched_values})
+
+-- fragment: scan_newest
+-- SQLite merges the plain parts of an ordered union, but would sort subqueries.
+{older_unfinished}
+union all
+{older_finished}
+union all
+{older_failed}
+union all
+{older_cancelled}
 order by id desc
 limit :limit
 
--- fragment: joined
--- Begins the call that joins the nine values of `job_text`.
-printf('%s %s %s %s %s %s %s %s %s',
+-- fragment: scan_oldest
+{newer_unfinished}
+union all
+{newer_finished}
+union all
+{newer_failed}
+union all
+{newer_cancelled}
+order by id
+limit :limit
 
--- fragment: part
--- Begins a part of an ordered union. SQLite merges plain parts, but would sort subqueries.
-select
+-- fragment: is_owned_match
+-- Whether a job is the owner's, and matches the filter. It repeats the expressions of the owner indexes.
+instr(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+and case when json_valid(context) then substr(json_extract(context, '$."rota.user"'), 1, 200) end = substr(:owner, 1, 200)
+and id < :before
 
--- fragment: end_newest
-/* merged */
-
--- fragment: end_oldest
-/* merged */
+-- fragment: owned_order
+-- The sort key with which the owner indexes give the newest jobs first.
+id desc
