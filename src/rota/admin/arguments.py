@@ -116,12 +116,9 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     names = redactor.positional_names(job.task, shown)
     parameters = {} if task is None else _shown_parameters(task)
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
-    labels = {
-        index: name
-        for each in (names or (), PARAMETERS.read(job.context) or ())  # a deploy may have reordered the parameters since
-        for index, name in enumerate(each)
-        if name in named
-    }
+    labels: dict[int, str] = {}
+    for order in (names or (), PARAMETERS.read(job.context) or ()):  # the job's own order wins: a deploy may have changed it
+        labels |= {index: name for index, name in enumerate(order) if name in named}
     stored: list[tuple[str, str | int, Any]] = [
         (labels.get(index, str(index + 1)), index, value) for index, value in enumerate(shown.pop("*", []))
     ]
@@ -165,8 +162,11 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         seen = shown["*"] if isinstance(place, int) else shown
         if text:
             typed[place] = read_value(task, name, text)
-            before = (None, None) if field.place is None else (seen[place], _loads(bytes(holder[place]).decode()))
-            holder[place] = _with_secrets(name, typed[place], *before)
+            old_shown = old_stored = None
+            if field.place is not None:
+                old_shown = seen[place]
+                old_stored = _loads(bytes(holder[place]).decode())
+            holder[place] = _with_secrets(name, typed[place], old_shown, old_stored)
         elif isinstance(place, int):
             raise ArgumentsError(f'{name} is passed by position, so it cannot be left out: enter a value, or "" for no text')
         else:
@@ -202,7 +202,8 @@ def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, 
             "which runs it and all later steps again, or choose to start over or to keep them"
         )
     edited = f"edited the arguments {names!r} of job {job.id}"
-    bulk.change, bulk.description = replace(bulk.change, fresh=bool(fresh)), f"{edited} and retried it"
+    bulk.change = replace(bulk.change, fresh=bool(fresh))
+    bulk.description = f"{edited} and retried it"
     with bulk.guard():
         if not flows.set_arguments(job.id, job.args, args):
             raise MoveRefused(f"job {job.id} was changed meanwhile: look at it again")
@@ -233,8 +234,11 @@ def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
         raise
     with suppress(ValueError):
         readings.insert(0, _loads(text))
-    if (flag := parse_bool(text)) is not None or text == "None":
+    flag = parse_bool(text)
+    if flag is not None:
         readings.append(flag)
+    elif text == "None":
+        readings.append(None)
     return next((value for value in readings if task is not None and _accepts(task, name, value)), readings[0])
 
 
@@ -260,7 +264,8 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
     """Return whether the value fits a field: a parameter, a numbered item of `*args` or an item of `**kwargs`."""
     parameters = read_signature(task.function).parameters
     if name not in parameters:
-        kind, value = (_Parameter.VAR_POSITIONAL, [value]) if name.isdigit() else (_Parameter.VAR_KEYWORD, {name: value})
+        kind = _Parameter.VAR_POSITIONAL if name.isdigit() else _Parameter.VAR_KEYWORD
+        value = [value] if name.isdigit() else {name: value}
         name = next((each.name for each in parameters.values() if each.kind is kind), "")
     try:
         if name:
@@ -273,8 +278,10 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
 def _shown_parameters(task: _AnyTask) -> Mapping[str, _Parameter]:
     if task.batching is None:
         return read_signature(task.function).parameters
-    items = read_signature(task.batching.function).parameters.get(name := task.batching.parameter)
-    hint = f"one item of {(items and _hint(items)) or 'the list'}"
+    name = task.batching.parameter
+    items = read_signature(task.batching.function).parameters.get(name)
+    list_hint = "" if items is None else _hint(items)
+    hint = f"one item of {list_hint or 'the list'}"
     return {name: _Parameter(name, _Parameter.POSITIONAL_OR_KEYWORD, annotation=hint)}
 
 
@@ -293,7 +300,9 @@ def _hint(parameter: _Parameter) -> str:
     if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
         return "a JSON list" if parameter.kind is parameter.VAR_POSITIONAL else "a JSON object"
     hint = parameter.annotation
-    text = "" if hint is parameter.empty else hint if isinstance(hint, str) else inspect.formatannotation(hint)
+    if hint is parameter.empty:
+        return ""
+    text = hint if isinstance(hint, str) else inspect.formatannotation(hint)
     return re.sub(r"\b(bytes|bytearray)\b", r"\1 (base64)", text)  # plain text such as "test" is valid base64 too
 
 
@@ -316,20 +325,25 @@ def _with_secrets(name: str, typed: Any, shown: Any, stored: Any) -> Any:
     if isinstance(typed, dict) and isinstance(shown, dict):
         return {key: _with_secrets(name, item, shown.get(key), stored.get(key)) for key, item in typed.items()}
     if isinstance(typed, list) and isinstance(shown, list):
-        # An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed.
-        edited = [index for index, item in enumerate(typed) if _has_placeholder(item) and shown[index : index + 1] != [item]]
-        items = []
-        for index, item in enumerate(typed):
-            at = index
-            if index in edited and shown.count(item) == 1:
-                at = shown.index(item)
-            known = at < len(shown) and (len(typed) == len(shown) or shown.count(item) == 1)
-            known = known and (shown[at] == item or edited == [index])
-            items.append(_with_secrets(name, item, *((shown[at], stored[at]) if known else (None, None))))
-        return items
+        return _items_with_secrets(name, typed, shown, stored)
     if typed != shown:
         _check_no_placeholder({name: typed})
     return typed
+
+
+def _items_with_secrets(name: str, typed: list[Any], shown: list[Any], stored: Any) -> list[Any]:
+    """An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed."""
+    edited = [index for index, item in enumerate(typed) if _has_placeholder(item) and shown[index : index + 1] != [item]]
+    items = []
+    for index, item in enumerate(typed):
+        is_unique = shown.count(item) == 1
+        old_index = shown.index(item) if index in edited and is_unique else index  # the item may only have moved
+        has_counterpart = old_index < len(shown) and (len(typed) == len(shown) or is_unique)
+        if has_counterpart and (shown[old_index] == item or edited == [index]):
+            items.append(_with_secrets(name, item, shown[old_index], stored[old_index]))
+        else:
+            items.append(_with_secrets(name, item, shown=None, stored=None))
+    return items
 
 
 def _has_placeholder(value: Any) -> bool:
@@ -350,7 +364,7 @@ def _reveals(typed: Any, shown: Any) -> bool:
         return any(_reveals(item, shown[key]) for key, item in typed.items())
     if isinstance(typed, list) and isinstance(shown, list):
         return any(map(_reveals, typed, shown))
-    return bool(typed == REDACTED != shown)
+    return bool(typed == REDACTED and shown != REDACTED)
 
 
 def _secrets(shown: Any, stored: Any) -> Iterator[str]:
@@ -369,7 +383,10 @@ def _validate(app: App, job: JobRow, secrets: list[str]) -> None:
     """Decode the arguments and compute the job's limit keys, as a worker will."""
     try:
         signature = app.tasks[job.task].signature
-        signature.check_job(job.args, job.context) if PARAMETERS.read(job.context) else signature.by_name(job.args)
+        if PARAMETERS.read(job.context):
+            signature.check_job(job.args, job.context)
+        else:
+            signature.by_name(job.args)
         if (limits := app._limit_registry) is not None and not slots_of(job.args):
             limits.partitions(job.task, job.args)
     except ArgumentsError as error:

@@ -86,7 +86,8 @@ class Recorder:
     def add(self, description: str, jobs: int, ids: Sequence[str] = ()) -> None:
         """Add the jobs of one transaction. `description` covers the whole change so far."""
         if jobs:
-            self.description, self._jobs = description, self._jobs + jobs
+            self.description = description
+            self._jobs += jobs
             self._ids += ids[: MAX_LINKED - len(self._ids)]
             self.flush()
 
@@ -158,12 +159,14 @@ def record(
     if continues is not None and 0 <= continues <= at + HOUR and _extend(table, replace(new, at=continues), ids):
         return continues
     expired = [SeriesRange(series, 0, max(0, at - _KEPT)) for series in (AUDIT, *_by_shard(ids[:MAX_LINKED]))]
+    # The swap fails if another record has this time. The next microsecond is tried then.
     while not table.swap(None, _row(new), expired, _index_rows(new, _by_shard(ids[:MAX_LINKED]))):
         new = replace(new, at=new.at + 1)
     return new.at
 
 
 def _extend(table: SeriesTable, new: AuditRecord, ids: Sequence[str]) -> bool:
+    """Add the jobs to the record at `new.at`. Return false if it is missing, is another change's, or has just changed."""
     at = new.at
     _, rows = table.read([SeriesRange(AUDIT, at, at)])
     old = next((each for _, each in decoded(rows, AUDIT, AuditRecord)), None)
@@ -182,11 +185,9 @@ def _row(record: AuditRecord) -> SeriesRow:
 
 def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[SeriesRow]:
     rows = [SeriesRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
-    return (
-        [*rows, SeriesRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data)]
-        if record.subject and record.action not in _PASSING
-        else rows
-    )
+    if record.subject and record.action not in _PASSING:
+        rows.append(SeriesRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data))
+    return rows
 
 
 def _by_shard(ids: Iterable[str]) -> dict[str, list[str]]:
@@ -208,14 +209,17 @@ def records(store: Store, limit: int, before: Micros | None, now: Micros | None,
             raise ConfigError(f"job={brief(job)}: pass a job's full id")
         return [each for each in records_of_job(store, job, MAX_LINKED)[::-1] if before is None or each.at < before][:limit]
     present, _ = table.read([], now)
-    first, latest = max(0, present - _KEPT), present + HOUR
-    last, span = latest if before is None else min(before - 1, latest), 10 * SECOND
+    first = max(0, present - _KEPT)
+    latest = present + HOUR
+    last = latest if before is None else min(before - 1, latest)
+    span = 10 * SECOND
     found: list[AuditRecord] = []
     while last >= first and len(found) < limit:  # a read has no limit, so ever longer periods are read
         start = max(first, min(last, present) - span)
         _, rows = table.read([SeriesRange(AUDIT, start, last)], now)
         found += sorted((each for _, each in decoded(rows, AUDIT, AuditRecord)), key=lambda each: -each.at)
-        last, span = start - 1, span * 6
+        last = start - 1
+        span *= 6
     return found[:limit]
 
 
@@ -247,6 +251,9 @@ def _last(store: Store, subjects: Collection[str]) -> list[AuditRecord]:
 
 def _read(store: Store, ranges: Sequence[SeriesRange]) -> list[SeriesRow]:
     try:
-        return table.read(ranges)[1] if ranges and (table := series_table(store)) is not None else []
+        if not ranges or (table := series_table(store)) is None:
+            return []
+        _, rows = table.read(ranges)
+        return rows
     except StoreError:  # a database role may lack the grant
         return []

@@ -40,7 +40,10 @@ class Running(Struct, frozen=True):
 
 def running_jobs(store: Store, limit: int = _PAGE) -> Running:
     """Return at most `limit` running jobs and calls, newest first."""
-    store, rows, before, items = previews(store), dict[str, JobRow](), None, 0
+    store = previews(store)
+    rows: dict[str, JobRow] = {}
+    before = None
+    items = 0  # the jobs of batch tasks; they do not count against `limit` here, since many may share one call
     while len(rows) - items < limit and items < _MAX_ITEMS:
         page = store.find(Filter((State.RUNNING,)), _PAGE, before)
         rows.update((job.id, job) for job in page)
@@ -53,7 +56,7 @@ def running_jobs(store: Store, limit: int = _PAGE) -> Running:
     for job in list(rows.values()):
         if len(jobs) == limit:
             break
-        if rows.pop(job.id, None) is None:
+        if rows.pop(job.id, None) is None:  # it is an item of a call that is already listed
             continue
         if (record := _last_record(store, job)) is not None:
             members = [job, *(rows.pop(id) for id in record.items if id in rows and rows[id].worker == job.worker)]
@@ -87,7 +90,13 @@ def _last_record(store: Store, job: JobRow) -> CallRecord | None:
 
 
 def _resolved(store: Store, row: LogRow) -> LogRow:
-    if (record := record_in(row)) is None or (source := record.source or (record.leader, record.claim))[0] == row.job:
+    """Return the row with the whole log of its call, which one of the call's jobs stores."""
+    if (record := record_in(row)) is None:
         return row
-    whole = next((each for each in extended(store).logs(source[0]) if each.claim == source[1]), None)
-    return row if whole is None or (has_lines(row) and not has_lines(whole)) else replace(row, data=whole.data)
+    source_job, source_claim = record.source or (record.leader, record.claim)
+    if source_job == row.job:
+        return row
+    whole = next((each for each in extended(store).logs(source_job) if each.claim == source_claim), None)
+    if whole is None or (has_lines(row) and not has_lines(whole)):
+        return row
+    return replace(row, data=whole.data)

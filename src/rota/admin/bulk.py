@@ -42,7 +42,8 @@ class Change(Struct, frozen=True):
     def manner(self) -> str:
         """The end of the change's description in the audit log."""
         if self.from_step is not None:
-            return f" from step {self.from_step!r}{', keeping signals' * self.keep_signals}"
+            signals = ", keeping signals" if self.keep_signals else ""
+            return f" from step {self.from_step!r}{signals}"
         return " from scratch" if self.fresh else ""
 
 
@@ -172,7 +173,8 @@ class BulkChange:
             self.running += sum(transition is Transition.CANCEL and each.after is State.RUNNING for each in done)
             self.resume = resume or self.resume
             self.refusals.update(each.refusal for each in results if each.refusal)
-            self.done += done if self.keep else ()
+            if self.keep:
+                self.done += done
             self.revived += [each for each in applied if each.id in followers]
             if self.recorder is not None:
                 self.recorder.add(self._describe(), len(applied), [each.id for each in applied])
@@ -184,9 +186,10 @@ class BulkChange:
 
     def _describe(self) -> str:
         if self.description:
-            return self.description + (
-                f", with {self.followers:,} follower{'s' * (self.followers > 1)}" if self.followers else ""
-            )
+            if not self.followers:
+                return self.description
+            noun = "followers" if self.followers > 1 else "follower"
+            return f"{self.description}, with {self.followers:,} {noun}"
         change = self.change
         return describe_change(change.transition, change.edit, self.changed, self.followers) + change.manner + self.matching
 

@@ -65,10 +65,12 @@ def before_change(
     A notice precedes its change, so that an interruption cannot lose it. The reporter checks what became of the job.
     """
     allowed = [state for state in TRANSITIONS[transition] if not only or state in only]
-    jobs = _celery_jobs(store, ids, [state for state in allowed if state.final == (transition is Transition.RETRY)])
+    # A retry concerns Celery only if the job has finished, and any other change only if it has not.
+    is_retry = transition is Transition.RETRY
+    jobs = _celery_jobs(store, ids, [state for state in allowed if state.final == is_retry])
     if not jobs:
         return {}
-    if transition is Transition.RETRY:
+    if is_retry:
         stored = retry_refusals(store, [job.id for job in jobs])
         reasons = (_SUCCEEDED if job.state is State.SUCCEEDED else why for job, why in zip(jobs, stored, strict=True))
         return {job.id: Changed(job.id, job.state, job.state, why) for job, why in zip(jobs, reasons, strict=True) if why}
@@ -124,10 +126,11 @@ def save_endings(store: Store, notice: Notice, endings: Sequence[Ending]) -> Non
 def delete_notices(store: Store, positions: Iterable[int]) -> None:
     table = SeriesTable(extended(store))
     ranges = [SeriesRange(CELERY_NOTICES, position, position) for position in positions]
-    # Only a swap deletes rows, and none conflicts with another.
-    version, expected = SeriesRow(CELERY_NOTICES_VERSION, 0, "1"), ("1", None)
-    while ranges and not any(table.swap(each, version, ranges, []) for each in expected):
-        pass
+    # Only a swap deletes rows. This one swaps a constant row, which is either there already or missing.
+    version = SeriesRow(CELERY_NOTICES_VERSION, 0, "1")
+    while ranges:
+        if table.swap("1", version, ranges, []) or table.swap(None, version, ranges, []):
+            return
 
 
 def _celery_jobs(store: Store, ids: Sequence[str], states: Collection[State]) -> list[JobRow]:

@@ -20,7 +20,8 @@ def unfinished_by_queue(store: Store, now: Micros | None = None) -> list[Unfinis
     """Return `Store.unfinished`, in which a waiting job is due once a worker would release or cancel it."""
     since: dict[tuple[str, State], Micros] = {}
     for count in extended(store).unsettled_counts(now):
-        since[count.queue, count.state] = min(count.oldest, since.get((count.queue, count.state), count.oldest))
+        key = count.queue, count.state
+        since[key] = min(count.oldest, since.get(key, count.oldest))
     return [replace(row, oldest=min(row.oldest, since.get((row.queue, row.state), row.oldest))) for row in store.unfinished()]
 
 

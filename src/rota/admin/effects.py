@@ -67,8 +67,8 @@ def effects_of(
     return Effects(
         partial or len(edges) >= _MAX_FOLLOWERS,
         followers=len(causes),
-        early=early or (None if State.SCHEDULED in possible else 0),
-        succeeded=succeeded or (None if State.SUCCEEDED in possible else 0),
+        early=None if not early and State.SCHEDULED in possible else early,
+        succeeded=None if not succeeded and State.SUCCEEDED in possible else succeeded,
         interrupted=_count_interrupted(store, jobs),
         keyed=sum(job.given_key is not None for job in finished),
         older=sum(_runs_older_arguments(previews(store), job) for job in finished),
@@ -81,14 +81,16 @@ def _runs_older_arguments(store: Store, job: JobRow) -> bool:
 
 
 def _count_interrupted(store: Store, jobs: Sequence[JobRow]) -> int:
-    reads, failed = extended(store), [job.id for job in jobs if job.state is State.FAILED]
+    reads = extended(store)
+    failed = [job.id for job in jobs if job.state is State.FAILED]
     types = reads.error_types(failed) if failed else {}
     ids = [id for id, kind in types.items() if kind.rpartition(".")[2] in _INTERRUPTIONS]
     return sum(cause_of(last) == Cause.INTERRUPTED for id in ids for last in reads.last_attempts(id, 1)[0])
 
 
 def _waiting_followers(store: Store, jobs: Sequence[JobRow]) -> int:
-    flows, ids = extended(store), [job.id for job in jobs if not job.state.final]
+    flows = extended(store)
+    ids = [job.id for job in jobs if not job.state.final]
     if not ids:
         return 0
     found: set[str] = set()

@@ -45,7 +45,8 @@ def explanation(
     store = previews(store)
     current = store.vitals().now if now is None else now
     lock = extended(store).sealed()
-    task, blamed = (tasks or {}).get(job.task), is_blamed(store, job)
+    task = (tasks or {}).get(job.task)
+    blamed = is_blamed(store, job)
     call = last_call(store, job)
     if job.state.final:
         job = replace(job, outdated=is_replaced(store, job))
@@ -62,7 +63,8 @@ def explanation(
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, able, current)
     needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
     load = _occupancy(store, job, able, pauses, current) if needs_slot and sees_all else None
-    wait, items = wait_of(store, job, current), _waiting_items(store, job, current)
+    wait = wait_of(store, job, current)
+    items = _waiting_items(store, job, current)
     alone = job.state is State.RUNNING and is_alone(store, job)
     return explain(
         job, current, workers, partition, holders, ahead, pause, lock, locked, wait, stalls, load, task, items, blamed, alone,
@@ -101,7 +103,12 @@ def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRo
     """Return the partition that holds the job or, for a queued job, the first of its partitions that is full."""
     if registry is not None and registry.reads_arguments(job.task):
         job = whole_call(store, job)
-    wanted = [job.held_by] if job.state is State.HELD else [] if registry is None else _partitions_of(registry, job)
+    if job.state is State.HELD:
+        wanted = [job.held_by]
+    elif registry is not None:
+        wanted = [*_partitions_of(registry, job)]
+    else:
+        return None
     if not wanted:
         return None
     costs = None
@@ -120,7 +127,8 @@ def _holders(store: Store, registry: LimitRegistry | None, job: JobRow, partitio
     here = (partition.name, partition.key)
     tasks = [] if registry is None else registry.tasks_of(partition.name)
     is_own = not tasks and not partition.key and partition.name.endswith(f" of {job.task}")
-    tasks = [job.task] if is_own else tasks
+    if is_own:
+        tasks = [job.task]
 
     def inside(other: JobRow) -> bool:
         return is_own or (registry is not None and here in _partitions_of(registry, whole_call(store, other)))

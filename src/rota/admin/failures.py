@@ -109,21 +109,32 @@ class FailingJobs(Struct, frozen=True):
         counts = [each for each in counts if _is_in(scope, each)]
         failed, lacking = _of_each_task(store, self.failed, counts, scope, retrying=False)
         waiting, lacking_waiting = _of_each_task(store, self.retrying, counts, scope, retrying=True)
-        lacking = (lacking - {job.task for job in failed if job.failed_at < (since or 0)}) | lacking_waiting
+        start = since or 0
+        # A task that was read back to before the period lacks no failure within it.
+        lacking -= {job.task for job in failed if job.failed_at < start}
+        lacking |= lacking_waiting
         jobs = {job.id: (job, True) for job in waiting} | {job.id: (job, False) for job in failed}
-        read = [each for each in jobs.values() if each[0].failed_at >= (since or 0)]
-        both, group = self.retrying is not None, scope.error_group
-        chosen = (
-            (job, retries)
-            for job, retries in read
-            if scope.error_type in (None, job.error_type)
-            and (group is None or is_in_group(group, job.task, job.error_type, job.error))
-        )
-        groups = _grouped(chosen, Search(() if both else (State.FAILED,), scope.queue, failing=both), folds(scope), lacking)
-        largest = {each.task: each.id for each in reversed(groups) if each.task in declared or not declared}
-        ranked = sorted(groups, key=lambda each: (largest.get(each.task) != each.id, each.task not in declared))
-        kept = {each.id for each in ranked[: max(MAX_GROUPS, len(largest))]}
-        return Failures([each for each in groups if each.id in kept], len(read), not lacking and len(kept) == len(groups))
+        read = [(job, is_retried) for job, is_retried in jobs.values() if job.failed_at >= start]
+        chosen = ((job, is_retried) for job, is_retried in read if _has_error(scope, job))
+        with_retrying = self.retrying is not None
+        search = Search(() if with_retrying else (State.FAILED,), scope.queue, failing=with_retrying)
+        groups = _grouped(chosen, search, folds(scope), lacking)
+        kept = _ids_to_list(groups, declared)
+        complete = not lacking and len(kept) == len(groups)
+        return Failures([each for each in groups if each.id in kept], len(read), complete)
+
+
+def _has_error(scope: Search, job: FailedJob) -> bool:
+    if scope.error_type not in (None, job.error_type):
+        return False
+    return scope.error_group is None or is_in_group(scope.error_group, job.task, job.error_type, job.error)
+
+
+def _ids_to_list(groups: list[FailureGroup], declared: Container[str]) -> set[str]:
+    """Return the ids of the groups that fit in a list. `groups` has the largest first."""
+    largest = {each.task: each.id for each in reversed(groups) if each.task in declared or not declared}
+    ranked = sorted(groups, key=lambda each: (largest.get(each.task) != each.id, each.task not in declared))
+    return {each.id for each in ranked[: max(MAX_GROUPS, len(largest))]}
 
 
 def folds(search: Search) -> bool:
@@ -142,16 +153,20 @@ def _of_each_task(
     jobs = [job for job in newest or () if _is_in(scope, job)]
     if not isinstance(newest, Partial):
         return jobs, set()
-    seen, most = Counter(job.task for job in jobs), Counter[str]()
+    seen = Counter(job.task for job in jobs)
+    most = Counter[str]()  # by task, how many such jobs there can be
+    states = WAITING if retrying else (State.FAILED,)
     for count in counts:
-        most[count.task] += count.jobs * (count.state in WAITING if retrying else count.state is State.FAILED)
+        if count.state in states:
+            most[count.task] += count.jobs
     lacking = {task for task in most if seen[task] < most[task]}
     share = max(_limit(store) // max(1, len(lacking)), min(_MIN_SHARE, _limit(store)))
     if wanted := {task for task in lacking if 2 * seen[task] <= share or most[task] <= share}:
         found = extended(store).failures_of(sorted(wanted), scope.queue, share + 1, retrying=retrying)
         jobs = list({job.id: job for job in (*jobs, *found)}.values())
         if not isinstance(found, Partial):
-            lacking -= wanted - {task for task, number in Counter(job.task for job in found).items() if number > share}
+            over_share = {task for task, number in Counter(job.task for job in found).items() if number > share}
+            lacking -= wanted - over_share
     return jobs, lacking
 
 
@@ -163,7 +178,8 @@ def groups_among(store: Store, rows: Iterable[JobRow], *, fold: bool = True) -> 
         while batch := list(islice(rest, _BATCH)):
             types = extended(store).error_types([row.id for row in batch])
             for row in batch:
-                if (retries := is_retrying(store, row, types.get(row.id))) or row.state is State.FAILED:
+                retries = is_retrying(store, row, types.get(row.id))
+                if retries or row.state is State.FAILED:
                     error = (row.reason or "")[:MAX_ERROR_LENGTH]
                     yield FailedJob(row.id, row.task, row.queue, row.finished_at or 0, types.get(row.id, ""), error), retries
 
@@ -190,16 +206,30 @@ def _grouped(
             samples[key] = job
     kinds: dict[tuple[str, str], list[FailureGroup]] = {}
     for key, job in samples.items():
-        id, message = group_id(*key), key[2] if key in varied else job.error
-        group = FailureGroup(*key[:2], sizes[key], job.failed_at, job.id, job.error, scope, retries[key], id, message)
-        kinds.setdefault(key[:2], []).append(group)
+        task, error_type, masked_message = key
+        group = FailureGroup(
+            task,
+            error_type,
+            jobs=sizes[key],
+            last_at=job.failed_at,
+            sample_id=job.id,
+            sample_error=job.error,
+            search=scope,
+            retrying=retries[key],
+            id=group_id(*key),
+            message=masked_message if key in varied else job.error,
+        )
+        kinds.setdefault((task, error_type), []).append(group)
+    listed: list[FailureGroup] = []
+    for groups in kinds.values():
+        listed += _folded(groups) if fold else groups
     return [
         replace(
             each,
             search=replace(scope, task=each.task, error_type=each.error_type, error_group=each.id),
             at_least=each.task in lacking,
         )
-        for each in _by_size(each for groups in kinds.values() for each in (_folded(groups) if fold else groups))
+        for each in _by_size(listed)
     ]
 
 
@@ -211,8 +241,10 @@ def _folded(groups: list[FailureGroup]) -> list[FailureGroup]:
     """Keep a few groups of one task and type, and sum the rest. Large groups stay, and those that begin with another word."""
     if len(groups) <= _MAX_MESSAGES + 1:
         return groups
-    groups, total = _by_size(groups), sum(each.jobs for each in groups)
-    firsts = {each.id for each in {masked(each.message).partition(" ")[0]: each for each in reversed(groups)}.values()}
+    groups = _by_size(groups)
+    total = sum(each.jobs for each in groups)
+    largest_by_first_word = {masked(each.message).partition(" ")[0]: each for each in reversed(groups)}
+    firsts = {each.id for each in largest_by_first_word.values()}
     groups.sort(key=lambda each: each.id not in firsts and 10 * each.jobs < total)
     kept, rest = groups[:_MAX_MESSAGES], groups[_MAX_MESSAGES:]
     latest = max(rest, key=lambda each: each.last_at)
@@ -236,7 +268,9 @@ def read_failures(store: Store, retrying: list[FailedJob] | None) -> FailingJobs
     """Read the most recently failed jobs. A job of `retrying` that has failed permanently meanwhile is counted once."""
     failed = _bounded(store, extended(store).failures(_limit(store) + 1))
     ids = {job.id for job in failed}
-    return FailingJobs(failed, retrying and type(retrying)(job for job in retrying if job.id not in ids))
+    if retrying:
+        retrying = type(retrying)(job for job in retrying if job.id not in ids)  # a `Partial` stays one
+    return FailingJobs(failed, retrying)
 
 
 def _bounded(store: Store, jobs: list[FailedJob]) -> list[FailedJob]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Literal
@@ -111,13 +112,18 @@ def summaries(
     _check_names(queue, task)
 
     def wanted(scope: Scope) -> bool:
-        return len(scope) == 1 and queue in (None, *scope) if by == "queue" and task is None else _is_pair(scope, queue, task)
+        if by == "queue" and task is None:
+            return len(scope) == 1 and queue in (None, *scope)
+        return _is_pair(scope, queue, task)
 
     times, found = _read(extended(store), span, step, wanted, now)
-    width = -(-len(times) // _SPARKLINE) * step
+    steps_per_value = math.ceil(len(times) / _SPARKLINE)
+    width = steps_per_value * step
     groups: dict[str, list[tuple[Micros, Cell]]] = {}
     for scope, cells in found.items():
-        groups.setdefault([*scope][-1 if by == "task" else 0], []).extend(cells.items())
+        names = list(scope)  # a queue, or a queue and a task
+        name = names[-1] if by == "task" else names[0]
+        groups.setdefault(name, []).extend(cells.items())
     result = []
     for name, points in groups.items():
         attempts = [0] * ((times[-1] - times[0]) // width + 1)
@@ -144,15 +150,20 @@ def _read(
     """Return the times of the period's points, and the points of the wanted scopes, including pending batches."""
     present, rows = store.read_history([HistoryRange(INDEX)], now)
     times = range(floor(present - span, step), present + 1, step)
-    index, scopes = index_in(rows), None
-    while scopes != (known := [scope for scope in index.scopes if wanted(scope)]):  # again if a rollup added a scope meanwhile
-        scopes = known
-        ranges = [HistoryRange(series_name(step, scope), times[0], times[-1]) for scope in known]
+    index = index_in(rows)
+    scopes = [scope for scope in index.scopes if wanted(scope)]
+    while True:
+        ranges = [HistoryRange(series_name(step, scope), times[0], times[-1]) for scope in scopes]
         _, rows = store.read_history([HistoryRange(INDEX), HistoryRange(PENDING), *ranges], present)
         index = index_in(rows)
+        known = [scope for scope in index.scopes if wanted(scope)]
+        if known == scopes:
+            break
+        scopes = known  # a rollup has added a scope meanwhile, so read again
     stored = cells_in(row for row in rows if row.series not in (INDEX, PENDING))
     found = {scope: stored.get(series_name(step, scope), {}) for scope in known}
-    for (length, scope, at), gain in roll_up(index, batches_in(rows))[1].items():
+    _, gains = roll_up(index, batches_in(rows))
+    for (length, scope, at), gain in gains.items():
         if length == step and at in times and wanted(scope):
             cells = found.setdefault(scope, {})
             cells[at] = Cell.merge([cells[at], gain]) if at in cells else gain

@@ -129,7 +129,14 @@ def change(
         results = iter(retry_from_step(store, valid, from_step, now, only, keep_signals))
     else:
         results = iter(store.change(transition, valid, now, only))
-    changed = [(refused.get(id) or next(results)) if is_id(id) else Changed(id, None, None) for id in ids]
+    changed = []
+    for id in ids:
+        if not is_id(id):
+            changed.append(Changed(id, None, None))
+        elif id in refused:
+            changed.append(refused[id])
+        else:
+            changed.append(next(results))
     if transition is Transition.RETRY:
         changed = _explain_outdated(store, changed, only)
         _warn_of_old_arguments(store, changed)
@@ -139,13 +146,17 @@ def change(
         with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
             streaks.dismiss_jobs(store, dealt_with)
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
-        # Cancelled jobs are not retained, so delete them as a worker would. If this fails, the next purge deletes them.
-        with suppress(StoreError):
-            cancelled = [each.id for each in changed if each.after is State.CANCELLED]
-            if keeping := {task for task, own in extended(store).retentions().items() if own.get(State.CANCELLED)}:
-                cancelled = [row.id for row in store.get(cancelled) if row.task not in keeping]
-            store.change(Transition.DELETE, cancelled, now)
+        with suppress(StoreError):  # the next purge deletes them
+            _delete_cancelled(store, changed, now)
     return changed
+
+
+def _delete_cancelled(store: Store, cancels: list[Changed], now: Micros | None) -> None:
+    """Delete the jobs that were just cancelled, as a worker would, unless their task has a retention of its own for them."""
+    cancelled = [each.id for each in cancels if each.after is State.CANCELLED]
+    if keeping := {task for task, own in extended(store).retentions().items() if own.get(State.CANCELLED)}:
+        cancelled = [row.id for row in store.get(cancelled) if row.task not in keeping]
+    store.change(Transition.DELETE, cancelled, now)
 
 
 def _explain_outdated(store: Store, retries: list[Changed], only: Collection[State]) -> list[Changed]:
@@ -253,7 +264,9 @@ def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[st
         age = UUID(row.id).int
         if row.blocked and not row.claim:
             return 0, -age, row.id
-        return (1, age, row.id) if row.claim and not row.state.final else (2, -age, row.id)
+        if row.claim and not row.state.final:
+            return 1, age, row.id
+        return 2, -age, row.id
 
     ids = [id for *_, id in sorted(map(sort_key, rows))]
     return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
@@ -296,7 +309,8 @@ def purge(
     total = dict.fromkeys(ages, 0)
     while True:
         with guard():
-            tell(step := retention.prune(store, ages, BATCH_SIZE * 10, now, own))
+            step = retention.prune(store, ages, BATCH_SIZE * 10, now, own)
+            tell(step)
         for state, number in step.items():
             total[state] = total.get(state, 0) + number
         if sum(step.values()) < BATCH_SIZE * 10:

@@ -23,7 +23,9 @@ from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] = (0, 0)) -> list[LogLine]:
     """Return the lines that follow `after`, a run and a line's number. A job that is gone has none."""
     rows = job_logs(store, id)
-    if not (lines := lines_of(rows, after)) or not (found := store.get([id])):
+    lines = lines_of(rows, after)
+    found = store.get([id]) if lines else []
+    if not found:
         return []
     job = found[0]
     if _has_opaque_arguments(job.args):
@@ -48,6 +50,7 @@ def _without_items(store: Store, row: LogRow, lines: Sequence[LogLine], redactor
 
 
 def _values(job: JobRow, redactor: Redactor) -> list[tuple[str | None, Any]]:
+    """Return the job's arguments, result and context, each as it is stored and as it is shown."""
     values = [(readable_payload(job.args), redactor.arguments(job)), (job.result, redactor.result(job))]
     return [*values, (job.context, redactor.payload(job.context))] if job.context else values
 

@@ -96,10 +96,9 @@ def build_queues(
     for each in unfinished:
         by_queue.setdefault(each.queue, []).append(each)
     paused = active_pauses(pauses, now)
-    for name in (
-        *(each.queue for each in paused if each.queue != ALL_QUEUES),
-        *(name for worker in workers for name in worker.queues or ()),
-    ):
+    named = [each.queue for each in paused if each.queue != ALL_QUEUES]
+    named += [name for worker in workers for name in worker.queues or ()]
+    for name in named:
         by_queue.setdefault(name, [])
     return [
         queue_of(name, by_queue[name], queue_pause(name, paused, now), now, last_resume(name, resumed or {}) or None)
@@ -159,7 +158,8 @@ def pause_task(
 
 def resume_task(store: Store, task: str, now: Micros | None) -> bool:
     """Resume a task, and return whether it was paused."""
-    record_resume(store, name := pause_name(check_name("task", task)), now)
+    name = pause_name(check_name("task", task))
+    record_resume(store, name, now)
     return store.resume(name, now)
 
 

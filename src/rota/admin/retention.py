@@ -24,5 +24,7 @@ def periods(
     own: dict[str, Retention] = dict(extended(store).retentions())
     for row in with_longest(store, [task for task in tasks.values() if task.retention], own, now):
         stored = own.get(row.name, {})
-        own[row.name] = {**stored, **{state: max(age, stored.get(state, 0)) for state, age in row.retention.items()}}
-    return retention.with_own_states(usual, own.values()) if given is None else given, own
+        longest = {state: max(age, stored.get(state, 0)) for state, age in row.retention.items()}
+        own[row.name] = {**stored, **longest}
+    ages = retention.with_own_states(usual, own.values()) if given is None else given
+    return ages, own

@@ -145,8 +145,10 @@ def schedules(
     present, rows = store.schedules(now)
     entries = {} if registry is None else registry.entries
     found = {(row.task, row.name): row for row in rows}
-    stored = {each.key: each for each in extended(store).stored_schedules(list(islice(_keys(store, wanted), wanted.limit)))}
-    listed, options = [], TaskOptions(store, tasks)
+    stored_keys = list(islice(_keys(store, wanted), wanted.limit))
+    stored = {each.key: each for each in extended(store).stored_schedules(stored_keys)}
+    options = TaskOptions(store, tasks)
+    listed = []
     for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
         entry, row = entries.get(key), found.get(key)
         if entry is None and key in stored:
@@ -180,10 +182,10 @@ def timing_in_words(schedule: Schedule) -> str | None:
     except ConfigError:
         return None
     words = in_words(schedule.cron) if every is None else interval_in_words(every.interval)
-    until = split_bounds(schedule.cron)[2]
-    return (
-        words if words is None or until is None else f"{words}, until {local_time(timestamp_of(until, 'until'), schedule.zone)}"
-    )
+    _, _, until = split_bounds(schedule.cron)
+    if words is None or until is None:
+        return words
+    return f"{words}, until {local_time(timestamp_of(until, 'until'), schedule.zone)}"
 
 
 def timing_warning(schedule: Schedule) -> str | None:
@@ -208,9 +210,11 @@ def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
 
 def _next_runs(row: ScheduleRow) -> list[Micros]:
     """Return a schedule's next five run times, or none if it is paused or has ended."""
-    upcoming = [] if row.paused or row.ended else [row.next_at]
+    if row.paused or row.ended:
+        return []
+    upcoming = [row.next_at]
     with suppress(ConfigError):  # this process may lack a time zone that the workers have
-        upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1) if upcoming else ()
+        upcoming += islice(run_times(row, row.next_at), _UPCOMING - 1)
     return upcoming
 
 
@@ -224,12 +228,16 @@ def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
 def stored_samples(store: Store) -> list[StoredSchedule]:
     """Return, of the first stored schedules of each task, one that has further runs for each queue."""
     samples: dict[tuple[str, str], StoredSchedule] = {}
-    after, options = ("", ""), TaskOptions(store)
+    after = ("", "")
+    options = TaskOptions(store)
     while keys := extended(store).schedule_keys(_SAMPLE, after):
         for each in map(options.apply, extended(store).stored_schedules(keys)):
             if not (each.state.paused or each.state.ended):
                 samples.setdefault((each.job.task, each.job.queue), each)
-        after = keys[-1] if keys[0][0] != keys[-1][0] else (keys[-1][0], _LAST_NAME)
+        first_task, _ = keys[0]
+        last_task, _ = keys[-1]
+        # If one task fills the page, skip the rest of its schedules.
+        after = (last_task, _LAST_NAME) if first_task == last_task else keys[-1]
     return list(samples.values())
 
 
@@ -254,14 +262,15 @@ def extra_run(
     entries = {} if registry is None or tenant is not None else registry.entries
     jobs = {each: entry.job for (of_task, each), entry in entries.items() if of_task == task}
     if store is not None and name not in jobs:
-        keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED)) + (
-            [] if name is None else [(task, check_name("name", name))]
-        )
+        keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED))
+        if name is not None:
+            keys.append((task, check_name("name", name)))
         options = TaskOptions(store, tasks)
-        found = extended(store).stored_schedules(keys)
-        jobs = {
-            each.state.name: (options.for_run(each) if name in (None, each.state.name) else each).job for each in found
-        } | jobs
+        stored_jobs = {}
+        for each in extended(store).stored_schedules(keys):
+            may_run = name in (None, each.state.name)  # the others are only named in an error
+            stored_jobs[each.state.name] = options.for_run(each).job if may_run else each.job
+        jobs = stored_jobs | jobs
     if not jobs:
         names = ", ".join(sorted({of_task for of_task, _ in entries}))
         hint = f"the tasks with a schedule are {names}" if names else "use the app that declares it, which has its arguments"
@@ -294,7 +303,9 @@ def _status(row: ScheduleRow, declared: Timing | None, now: Micros) -> Status:
         return "paused"
     if overdue(row, now):
         return "overdue"
-    return "changed" if declared is not None and differs(declared, row) else "ended" if row.ended else "active"
+    if declared is not None and differs(declared, row):
+        return "changed"
+    return "ended" if row.ended else "active"
 
 
 def _listed(

@@ -130,8 +130,11 @@ class Search(Struct, frozen=True):
     @property
     def filter(self) -> Filter:
         """The part of the search that `Store.find` can test."""
-        implied = (*WAITING, State.FAILED) if self.by_failure else (State.CANCELLED,) if self.stranded else ()
-        states = where(self.states).states or implied
+        states = where(self.states).states
+        if not states and self.by_failure:
+            states = (*WAITING, State.FAILED)
+        elif not states and self.stranded:
+            states = (State.CANCELLED,)
         if self.by_signal and (not states or State.SCHEDULED in states):  # so a change spares a job whose signal has just come
             states = (State.SCHEDULED,)
         return Filter(states, self.queue, self.task, self.key, self.worker)
@@ -169,7 +172,8 @@ class SearchPage(Struct, frozen=True):
         """When the last examined job was enqueued, according to its id. `None` if the search is complete."""
         if self.before is None or not is_id(self.before):  # `search_scheduled` does not follow the ids
             return None
-        return int(self.before[:8] + self.before[9:13], 16) * 1000
+        millis = int(self.before[:8] + self.before[9:13], 16)  # an id begins with its time, in 12 hex digits
+        return millis * 1000
 
 
 class MatchCount(Struct, frozen=True):
@@ -375,7 +379,7 @@ class _Scan:
         self._oldest_first = check_flag("oldest_first", oldest_first)
         self._query = parse_query(search.query or "")
         self._named = store.get(list(dict.fromkeys(self._query.ids))) if self._query.ids else []
-        self._floor, self._ceiling = "", "g"
+        self._floor, self._ceiling = "", "g"  # every id sorts between these, since it is hexadecimal
         if now is None:  # ids do not follow a test clock
             if search.since is not None:
                 self._floor = _first_id(search.since - _CLOCK_SKEW)
@@ -385,7 +389,8 @@ class _Scan:
             before = max(before or "", self._floor)
         elif not oldest_first and is_id(self._ceiling):
             before = min(before or self._ceiling, self._ceiling)
-        self.scanned = self._text = 0
+        self.scanned = 0
+        self._text = 0  # the characters of arguments loaded so far
         self.before = before
         self._loaded: dict[str, JobRow] = {}
         self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
@@ -401,10 +406,11 @@ class _Scan:
             examined, wanted, ended = self._read(min(size, MAX_LOADED - loaded))
             rows = self._load(wanted)
             found = {row.id: row for row in self._select(rows)}
-            for self.before, jobs in examined:  # the cursor follows the loop
+            for id, jobs in examined:
+                self.before = id
                 self.scanned += jobs
-                if self.before in found:
-                    yield found[self.before]
+                if id in found:
+                    yield found[id]
             if ended:
                 self.before = None
                 return
@@ -422,9 +428,9 @@ class _Scan:
 
     def has_more(self) -> bool:
         """Return whether any job is left to examine. It consumes one, so call it last."""
-        return self._last_read != self.before or any(
-            self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1)
-        )
+        if self._last_read != self.before:
+            return True
+        return any(self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1))
 
     def _read(self, size: int) -> tuple[list[tuple[str, int]], list[str], bool]:
         """Examine jobs until `size` pass the filter. Return the positions reached, the ids that pass, and if none is left."""
@@ -435,7 +441,8 @@ class _Scan:
             if not self._floor <= id <= self._ceiling:
                 break
             examined.append((id, jobs))
-            self._last_read, scanned = id, scanned + jobs
+            self._last_read = id
+            scanned += jobs
             if passes:
                 wanted.append(id)
             if len(wanted) >= size or scanned >= self._most:
@@ -453,10 +460,12 @@ class _Scan:
             return
         self._most = MAX_FILTERED
         for step in steps:
-            rest = step.examined - len(step.ids)
-            yield from ((id, True, 1 + rest * (id == step.last)) for id in step.ids)
-            if step.last not in step.ids[-1:]:
-                yield step.last, False, rest
+            # The jobs that the store left out are counted with the last id that it examined.
+            left_out = step.examined - len(step.ids)
+            for id in step.ids:
+                yield id, True, (1 + left_out if id == step.last else 1)
+            if not step.ids or step.ids[-1] != step.last:
+                yield step.last, False, left_out
 
     def _filtered(self, before: str | None) -> Iterator[ScanStep] | None:
         """Let the store leave out the jobs that cannot match, unless an index has fewer or it has nothing to test."""
@@ -475,11 +484,7 @@ class _Scan:
     def _unfiltered(self, before: str | None) -> Iterator[tuple[str, bool]]:
         if self._named or self._awaiting is not None:
             self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.given_key)}
-            ids = [
-                id
-                for id in self._awaiting or self._loaded
-                if before is None or (id > before if self._oldest_first else id < before)
-            ]
+            ids = [id for id in self._awaiting or self._loaded if self._is_past(id, before)]
             yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
             return
         if self._oldest_first or (self._search.by_failure and implements(self._store, "scan_from")):
@@ -495,6 +500,12 @@ class _Scan:
             if len(rows) < _BATCH:
                 return
             before = rows[-1].id
+
+    def _is_past(self, id: str, before: str | None) -> bool:
+        """Return whether the id comes after the position `before`, in the direction of the scan."""
+        if before is None:
+            return True
+        return id > before if self._oldest_first else id < before
 
     def _load(self, ids: list[str]) -> list[JobRow]:
         if self._loaded or not ids:
@@ -542,9 +553,9 @@ class _Scan:
             stranded = set(find_stranded(self._store, rows))
             rows = [row for row in rows if row.id in stranded]
         has_terms = bool(self._query.terms and not self._named)
-        return (
-            [row for row in rows if self._has_text(row, types.get(row.id, ""), has_terms)] if has_terms or search.text else rows
-        )
+        if has_terms or search.text:
+            rows = [row for row in rows if self._has_text(row, types.get(row.id, ""), has_terms)]
+        return rows
 
     def _has_text(self, row: JobRow, error_type: str, has_terms: bool) -> bool:
         """With `previews`, large arguments are loaded here, one job at a time."""
@@ -579,7 +590,10 @@ def _workflows(store: Store, candidates: Iterator[_Candidate]) -> Iterator[_Cand
 
 def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:
     """Return the jobs that wait for the signal of a search, if it has one and one read of the waits finds them all."""
-    if not search.by_signal or not implements(store, "signal_waits") or (read := waits()).cut_off:
+    if not search.by_signal or not implements(store, "signal_waits"):
+        return None
+    read = waits()
+    if read.cut_off:
         return None
     return {wait.job for wait in read.where(search.queue, search.task, search.signal).waits}
 

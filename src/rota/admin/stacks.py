@@ -34,8 +34,10 @@ def last_stack(store: Store, job: JobRow) -> Stack | None:
 
 def fetch_stack(store: Store, id: str, timeout: float, clock: Callable[[], Micros | None]) -> Stack:
     """Return a running job's stack. Raises `JobNotFound`, `MoveRefused` if it does not run, or `WaitTimeout`."""
-    table, deadline = SeriesTable(extended(store, needs="put_history")), monotonic() + timeout
-    earlier, ours = stacks.last_reply(table, id), None
+    table = SeriesTable(extended(store, needs="put_history"))
+    deadline = monotonic() + timeout
+    earlier = stacks.last_reply(table, id)
+    ours = None
     while True:
         if not (rows := previews(store).get([id])):
             raise not_found(id)
@@ -43,8 +45,11 @@ def fetch_stack(store: Store, id: str, timeout: float, clock: Callable[[], Micro
         if job.state is not State.RUNNING or job.worker is None:
             raise MoveRefused(f"job {id} is {job.state}, and only a running job has a stack: see its attempts")
         now, last = stacks.last_request(table, job.worker, clock())
+        # A worker has one request at a time. A request for another job is replaced only after it has had its turn.
         if last is None or (last != ours and (last.job == id or now - last.at >= _TURN)):
-            stacks.request(table, ours := stacks.StackRequest(job.worker, id, now if last is None else max(now, last.at + 1)))
+            at = now if last is None else max(now, last.at + 1)
+            ours = stacks.StackRequest(job.worker, id, at)
+            stacks.request(table, ours)
         time.sleep(_POLL)
         if (stack := stacks.last_reply(table, id)) is not None and stack != earlier:
             return stack

@@ -79,7 +79,10 @@ async def asteer(app: App, request: WorkerRequest, name: str, wait: bool, timeou
     asked = await app._in_thread(lambda: ask(app, request, name))
     asked.check()
     delays = _delays(app, asked, deadline)
-    while wait and (seconds := await app._in_thread(lambda: next(delays, None))) is not None:
+    while wait:
+        seconds = await app._in_thread(lambda: next(delays, None))
+        if seconds is None:
+            break
         await sleep(seconds)
     return asked.workers
 
@@ -98,7 +101,8 @@ def ask(app: App, request: WorkerRequest, name: str) -> Asked:
     present = app.now() or store.vitals().now
     addressed = _addressed(store, name, present)
     if not addressed and name != EVERY:
-        known = f"the store has {describe_workers(live)}" if (live := _addressed(store, EVERY, present)) else "none is running"
+        live = _addressed(store, EVERY, present)
+        known = f"the store has {describe_workers(live)}" if live else "none is running"
         raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
     try:
         if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
@@ -129,7 +133,8 @@ def describe_workers(workers: Sequence[WorkerRow]) -> str:
     names = sorted(each.name for each in workers)
     if len(names) == 1:
         return f"worker {names[0]}"
-    return f"{plural(len(names), 'worker')} ({', '.join(names[:_MAX_NAMED])}{', …' if names[_MAX_NAMED:] else ''})"
+    more = ", …" if len(names) > _MAX_NAMED else ""
+    return f"{plural(len(names), 'worker')} ({', '.join(names[:_MAX_NAMED])}{more})"
 
 
 def _addressed(store: Store, name: str, now: Micros) -> list[WorkerRow]:
@@ -139,13 +144,15 @@ def _addressed(store: Store, name: str, now: Micros) -> list[WorkerRow]:
 
 def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
     """Read the workers and yield the seconds until the next read, until all have obeyed."""
-    store, ids = app.store, {each.id for each in asked.workers}
+    store = app.store
+    ids = {each.id for each in asked.workers}
     while ids:
         present = app.now() or store.vitals().now
         pending = [
             each for each in store.workers() if each.claims_as in ids and _is_pending(store, each, asked.request, present)
         ]
-        if not (ids := {each.claims_as for each in pending}):
+        ids = {each.claims_as for each in pending}
+        if not ids:
             return
         if (left := deadline - monotonic()) <= 0:
             raise WaitTimeout(
@@ -158,6 +165,7 @@ def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
 def _is_pending(store: Store, worker: WorkerRow, request: WorkerRequest, now: Micros) -> bool:
     if worker.lease_until <= now:
         raise RotaError(f"worker {worker.name} has lost its lease, so it may not have obeyed: check its process")
+    # A later request to stop also fulfils one to be quiet.
     if worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP):
         raise RotaError(f"worker {worker.name} has since got the request {worker.request!r}: see rota audit")
     if request is WorkerRequest.RESUME:

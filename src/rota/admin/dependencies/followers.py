@@ -106,12 +106,20 @@ def retry_with_followers(
     batch: dict[str, bool] = {}  # by id, whether the job has a key, for which its retry may be refused
 
     def flush() -> None:
-        given = any(id not in causes for id in batch)
-        revived = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
-        states = (only and (*only, *revived)) if given else revived
-        step, keep = (from_step, keep_signals) if given else (None, False)
-        run = partial(change, store, Transition.RETRY, list(batch), FINAL, now, states, fresh=fresh and given)
-        results.update((each.id, each) for each in commit(partial(run, from_step=step, keep_signals=keep), states, causes))
+        """Retry the batch in one transaction. A follower is retried only while it is cancelled."""
+        has_given = any(id not in causes for id in batch)
+        follower_states = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
+        states: Collection[State]
+        if not has_given:
+            states = follower_states
+        elif only:
+            states = (*only, *follower_states)
+        else:
+            states = only  # empty, which allows every state
+        run = partial(change, store, Transition.RETRY, list(batch), FINAL, now, states)
+        if has_given:
+            run = partial(run, fresh=fresh, from_step=from_step, keep_signals=keep_signals)
+        results.update((each.id, each) for each in commit(run, states, causes))
         batch.clear()
 
     def is_revived(cause: str) -> bool:
@@ -128,8 +136,11 @@ def retry_with_followers(
             continue
         if job.is_debounced:
             debounced.add(id)
-        mixed = (fresh or from_step is not None) and bool(batch) and (next(iter(batch)) in causes) != (id in causes)
-        if len(batch) == BATCH_SIZE or mixed or (cause is not None and batch.get(cause)):
+        # The options apply to a whole batch, so with them the given jobs and the followers cannot share one.
+        has_options = fresh or from_step is not None
+        is_other_kind = bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        cause_may_be_refused = cause is not None and batch.get(cause)
+        if len(batch) == BATCH_SIZE or (has_options and is_other_kind) or cause_may_be_refused:
             flush()
         if cause is None or is_revived(cause):
             batch[id] = job.has_key
@@ -151,7 +162,8 @@ def cancelled_followers(
     blamed: dict[str, str | None] = {}
     level = [id for id in edges if is_id(id)]
     while level:
-        parents, level = [id for batch in _batches(level) for id in extended(store).followed(batch)], []
+        parents = [id for batch in _batches(level) for id in extended(store).followed(batch)]
+        level = []
         for parent in parents:
             for page in _follower_pages(extended(store), parent):
                 if unread := [id for id in page if id not in blamed]:
@@ -159,7 +171,8 @@ def cancelled_followers(
                 edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
                 for id in page:
                     if blamed[id] == parent and id not in edges:
-                        edges[id], causes[id] = [], parent
+                        edges[id] = []
+                        causes[id] = parent
                         level.append(id)
                 if len(blamed) >= most:
                     return edges, causes
@@ -172,7 +185,7 @@ def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Chan
     again = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
     if followers_again := cancelled_again(store, revived):
         return _blocked(again | followers_again)
-    causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])[1]
+    _, causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])
     if again and not causes:
         return _blocked(again)
     return Stranded(len(causes), sorted(id for id, parent in causes.items() if parent not in causes))
@@ -188,7 +201,9 @@ def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
     """Return the ids of those of these jobs that were cancelled because of a parent which has been retried since."""
     causes = {row.id: parent for row in rows if (parent := cancelled_by(row))}
     states = {row.id: row.state for row in _rows(store, set(causes.values()))}
-    states |= {id: kept.state for id in {*causes.values()} - states.keys() if (kept := extended(store).kept_outcome(id))}
+    for pruned in set(causes.values()) - states.keys():
+        if kept := extended(store).kept_outcome(pruned):
+            states[pruned] = kept.state
     return [id for id, parent in causes.items() if states.get(parent) not in _DEAD]
 
 

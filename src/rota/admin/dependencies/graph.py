@@ -95,12 +95,15 @@ def graph_of(store: Store, job: JobRow) -> Graph | None:
     nodes = {member.id: node for row in rows for node in row for member in node.members}
     pairs = [(nodes[parent], nodes[id]) for id, found in up.edges.items() for parent in found]
     pairs += [(nodes[id], nodes[follower]) for id, found in down.edges.items() for follower in found]
-    return Graph(rows, [pair for pair in dict.fromkeys(pairs) if pair[0] is not pair[1]], up.cut or down.cut)
+    edges = [(parent, follower) for parent, follower in dict.fromkeys(pairs) if parent is not follower]
+    return Graph(rows, edges, up.cut or down.cut)
 
 
 def _explore(store: Store, centre: Member, neighbours: _Neighbours, skipped: set[str]) -> _Side:
+    """Follow the links in one direction, a level at a time, and leave out the `skipped` jobs."""
     side = _Side({centre.id: centre}, {centre.id: []})
-    level, sampled = [centre], False
+    level = [centre]
+    sampled = False  # whether this level or a nearer one was read only in part
     for depth in range(DEPTH + 1):
         stored = [member for member in level if member.row is not None]
         sampled |= len(stored) > WIDTH
@@ -116,10 +119,16 @@ def _explore(store: Store, centre: Member, neighbours: _Neighbours, skipped: set
         sampled |= len(found) > SAMPLE
         ids = list(found)[:SAMPLE]
         rows = {row.id: row for row in store.get(ids)}
-        level = [Member(id, rows[id].state if id in rows else found[id] or State.CANCELLED, rows.get(id)) for id in ids]
+        level = []
+        for id in ids:
+            if id in rows:
+                level.append(Member(id, rows[id].state, rows[id]))
+            else:
+                level.append(Member(id, found[id] or State.CANCELLED, None))
         side.members |= {member.id: member for member in level}
-        side.partial.update(ids if sampled else ())
-        side.cut |= sampled and len(ids) > 1
+        if sampled:
+            side.partial.update(ids)
+            side.cut |= len(ids) > 1
     side.edges = {id: [other for other in side.edges.get(id, ()) if other in side.members] for id in side.members}
     return side
 
@@ -135,7 +144,10 @@ def _groups(level: list[Member]) -> list[list[Member]]:
     if len(level) <= WIDTH:
         return [[member] for member in level]
     groups = sorted(_by_task(level), key=len, reverse=True)
-    return groups if len(groups) <= WIDTH else [*groups[: WIDTH - 1], list(chain.from_iterable(groups[WIDTH - 1 :]))]
+    if len(groups) <= WIDTH:
+        return groups
+    rest = list(chain.from_iterable(groups[WIDTH - 1 :]))
+    return [*groups[: WIDTH - 1], rest]
 
 
 def _node(members: list[Member], partial: set[str]) -> Node:

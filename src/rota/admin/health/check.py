@@ -101,22 +101,11 @@ def check(
         for worker in expired_workers(workers, current)
     }
     counts = unfinished_counts(store, current) if counts is None else counts
-    pauses, lock = store.pauses(), extended(store).sealed()
+    pauses = store.pauses()
+    lock = extended(store).sealed()
     if max_wait.by_queue or any(current - count.oldest >= STARTUP_GRACE for count in due_counts(counts, current)):
         counts = since_resume(counts, resume_times(store, pauses, current))
-    _, schedules = store.schedules(now)
-    queues = own_queues(registry)
-    declared = set(queues)
-    if long_lived:
-        declared = current_schedules(store, schedules, registry, workers, current)
-        schedules = [row for row in schedules if (row.task, row.name) in declared]
-    if registry is not None:  # a schedule whose end has passed needs no worker to register it
-        unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
-        declared -= {key for key in unseen if new_schedule(key[0], registry.entries[key].cron, "", current).ended}
-    if max_wait.by_queue:
-        for row in schedules:
-            if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
-                queues.setdefault((row.task, row.name), defaults.queue)
+    schedules, declared, queues = _read_schedules(store, registry, workers, max_wait, now, current, long_lived=long_lived)
     locked: dict[tuple[str, str], list[Micros]] = {}
     late = [count for count in due_counts(counts, current) if max_wait.is_exceeded(count.queue, current - count.oldest)]
     if late:
@@ -144,8 +133,38 @@ def check(
     )
     if lock is None and ProblemKind.UNCONFIRMED not in ignore and any(count.state is State.SCHEDULED for count in counts):
         ids = extended(store).scheduled_at(PENDING, _MAX_UNCONFIRMED)
-        found += unconfirmed_jobs(list(filter(is_pending, previews(store).get(ids)))) if ids else []
+        if ids:
+            found += unconfirmed_jobs([job for job in previews(store).get(ids) if is_pending(job)])
     return [problem for problem in found if problem.name not in ignore]
+
+
+def _read_schedules(
+    store: Store,
+    registry: ScheduleRegistry | None,
+    workers: Sequence[WorkerRow],
+    max_wait: WaitLimits,
+    now: Micros | None,
+    current: Micros,
+    *,
+    long_lived: bool,
+) -> tuple[list[ScheduleRow], set[ScheduleKey], dict[ScheduleKey, str]]:
+    """Return the `schedules`, `declared` and `queues` that `problems` takes. `current` is `now`, or else the store's time."""
+    _, schedules = store.schedules(now)
+    queues = own_queues(registry)
+    declared = set(queues)
+    if long_lived:
+        declared = current_schedules(store, schedules, registry, workers, current)
+        schedules = [row for row in schedules if (row.task, row.name) in declared]
+    if registry is not None:  # a schedule whose end has passed needs no worker to register it
+        unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
+        declared -= {
+            (task, name) for task, name in unseen if new_schedule(task, registry.entries[task, name].cron, "", current).ended
+        }
+    if max_wait.by_queue:
+        for row in schedules:
+            if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
+                queues.setdefault((row.task, row.name), defaults.queue)
+    return schedules, declared, queues
 
 
 def check_jobs(
@@ -164,7 +183,8 @@ def check_jobs(
     current = store.vitals().now if now is None else now
     counts = unfinished_counts(store, now) if counts is None else counts
     failing = failing or read_failures(store, read_retrying(store))
-    retrying, has_history = failing.retrying or [], supports(store, Feature.HISTORY)
+    retrying = failing.retrying or []
+    has_history = supports(store, Feature.HISTORY)
     cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED)
     streaks = read_streaks(store)
     found = find_outages(store, failing, cancelled, streaks, current)
@@ -229,7 +249,8 @@ def problems(
     live = [worker for worker in leased if not worker.crashed]
     waiting = due_counts(counts, now)
     found = expired_leases([worker for worker in expired_workers(workers, now) if running.get(worker.id)], running, live, now)
-    found += [unstored_outcomes(worker) for worker in {each.name: each for each in leased if each.cannot_store}.values()]
+    cannot_store = {worker.name: worker for worker in leased if worker.cannot_store}  # one problem for each name
+    found += map(unstored_outcomes, cannot_store.values())
     found += crashed_workers([worker for worker in leased if not (worker.cannot_store or worker.cannot_prune)], now)
     found += map(stalled_worker, stalls)
     found += unserved_queues(waiting, live, max_wait, now)
@@ -240,9 +261,8 @@ def problems(
     found += awaited_versions([count for count in versions if not is_paused(count, paused)], live, now)
     found += overdue_schedules(schedules, declared, queues or {}, live, max_wait, now)
     found += unserved_schedules(stored, live, max_wait, now)
-    found += long_waits(
-        waiting, max_wait, now, locked or {}, excused, {queue for each in workers for queue in each.queue_slots}
-    )
+    capped = {queue for worker in workers for queue in worker.queue_slots}
+    found += long_waits(waiting, max_wait, now, locked or {}, excused, capped)
     if max_pause is not None:
         found += long_pauses(paused.values(), due_counts(paused_counts, now), max_pause, now)
     found += [failed_pruning(worker) for worker in leased if worker.cannot_prune][:1]

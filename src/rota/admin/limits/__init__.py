@@ -133,10 +133,18 @@ def change_key_size(
     key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))  # a long key is listed cut
     had_one = size is not None or extended(store).find_key_sizes([(name, key)])
     stored = set_size(store, registry, name, size, now, key)
-    subject = f"{'a key' if redactor.hides_keys(name) else f'key {key}'} of limit {name!r}"
-    done = None if not had_one else f"cleared the size of {subject}" if stored is None else f"set {subject} to {str(stored)!r}"
-    meant = None if redactor.hides_keys(name) or (done and stored is None) else key_sizes.similar_key(key, in_use)
-    return done, meant and f"no recent job has the key {key}: did you mean {meant}?"
+    is_hidden = redactor.hides_keys(name)
+    subject = f"a key of limit {name!r}" if is_hidden else f"key {key} of limit {name!r}"
+    if not had_one:
+        done = None
+    elif stored is None:
+        return f"cleared the size of {subject}", None
+    else:
+        done = f"set {subject} to {str(stored)!r}"
+    meant = None if is_hidden else key_sizes.similar_key(key, in_use)
+    if not meant:
+        return done, None
+    return done, f"no recent job has the key {key}: did you mean {meant}?"
 
 
 def _is_stored(store: Store, name: str) -> bool:

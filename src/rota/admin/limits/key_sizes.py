@@ -55,5 +55,5 @@ def similar_key(key: str, in_use: Collection[str]) -> str | None:
     """
     numbers = re.findall(r"\d+", key)
     folded = {each.casefold().strip('"'): each for each in in_use if re.findall(r"\d+", each) == numbers}
-    near = [] if key in in_use else get_close_matches(key.casefold().strip('"'), folded, 1, 0.75)
+    near = [] if key in in_use else get_close_matches(key.casefold().strip('"'), folded, n=1, cutoff=0.75)
     return folded[near[0]] if near else None

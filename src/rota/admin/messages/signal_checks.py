@@ -56,20 +56,27 @@ def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str,
     if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
         return None
     cancelled = cancelled_waits(link.name for link in steps)
-    pending = {
-        each: kind if is_any(wait) else "message" if is_for_message(wait) else "signal"
-        for wait in waits
-        if wait.name not in cancelled and read_signal(store, id, wait.name) is None
-        for each in names_of(store, wait)
-    }
+    pending: dict[str, str] = {}  # by name, whether the job waits for a signal or for a message
+    for wait in waits:
+        if wait.name in cancelled or read_signal(store, id, wait.name) is not None:
+            continue
+        for each in names_of(store, wait):
+            if is_any(wait):
+                pending[each] = kind
+            else:
+                pending[each] = "message" if is_for_message(wait) else "signal"
     if other and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
         pending[name] = "message" if kind == "signal" else "signal"
-    labels = {each: f"{'' if its == kind else f'the {its} '}{each!r}" for each, its in pending.items()}
+    labels = {each: repr(each) if its_kind == kind else f"the {its_kind} {each!r}" for each, its_kind in pending.items()}
     warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"
-    if near := get_close_matches(name.casefold(), folded := {each.casefold(): each for each in pending}, 1):
+    folded = {each.casefold(): each for each in pending}
+    if near := get_close_matches(name.casefold(), folded, 1):
         return f"{warning}: did you mean {labels[folded[near[0]]]}?"
+    if not labels:
+        return warning
     listed = ", ".join(list(labels.values())[:_MAX_LISTED])
-    return f"{warning}: it waits for {listed}{', …' * (len(labels) > _MAX_LISTED)}" if labels else warning
+    more = ", …" if len(labels) > _MAX_LISTED else ""
+    return f"{warning}: it waits for {listed}{more}"
 
 
 def was_late(store: Store, id: str, name: str, check: SignalCheck) -> bool:

@@ -100,8 +100,10 @@ def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
     if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_INT32:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_INT32}")
     check_signal_name(signal)
-    if signal is None and not isinstance(waits := extended(store).signal_waits(limit), Partial):
-        return waits
+    if signal is None:
+        waits = extended(store).signal_waits(limit)
+        if not isinstance(waits, Partial):
+            return waits
     return list(all_waits(store).where(signal=signal).waits[:limit])
 
 

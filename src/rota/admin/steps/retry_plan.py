@@ -45,11 +45,14 @@ class RetryPlan(Struct, frozen=True):
         ]
         kept = self.signals if keep_signals else ()
         effects += [(step.name, _effect(step, step.name in self.once, step.name in kept)) for step in shown]
-        return effects + [(f"{len(self.again) - len(shown):,} more", "run again")] * (len(shown) < len(self.again))
+        if len(shown) < len(self.again):
+            effects.append((f"{len(self.again) - len(shown):,} more", "run again"))
+        return effects
 
     def kept_names(self) -> str:
         names = list(dict.fromkeys(step.name for step in self.kept))
-        return ", ".join(names[:MAX_STEPS]) + f" and {len(names) - MAX_STEPS:,} more" * (len(names) > MAX_STEPS)
+        more = f" and {len(names) - MAX_STEPS:,} more" if len(names) > MAX_STEPS else ""
+        return ", ".join(names[:MAX_STEPS]) + more
 
     def check_current(self, claim: int | None, state: str | None) -> None:
         """Raise `MoveRefused` unless the job is as it was when the plan that the user confirmed was read."""
@@ -67,13 +70,17 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
         raise unknown_step(job.id, links, step)
     again: list[SavedStep] = []
     kept: list[SavedStep] = []
-    for link in step_links(flows, job.id)[0]:
+    saved_links, _ = step_links(flows, job.id)
+    for link in saved_links:
         saved = describe(flows, link)
         signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
-        if saved.kind == "attempt" and any(each.name == saved.name for each in again[-1:]):
+        is_already_listed = saved.kind == "attempt" and bool(again) and again[-1].name == saved.name
+        if is_already_listed or saved.kind == "warning":
             continue
-        if saved.kind != "warning":
-            (again if link.name in names or (signal is not None and is_replaceable(signal, links)) else kept).append(saved)
+        if link.name in names or (signal is not None and is_replaceable(signal, links)):
+            again.append(saved)
+        else:
+            kept.append(saved)
     once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}
     settled = once | {link.name.removesuffix(CAUGHT) for link in links if link.name.endswith(CAUGHT)}
     repaired = [step for step in kept if job.state.final and step.jobs and step.jobs.failed and step.name not in settled]

@@ -38,7 +38,8 @@ def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[Sa
     saved, cancelled = step_links(flows, job.id)
     shown = saved[-MAX_STEPS:]
     if whole:
-        shown, flows = [replace(step, result=whole_result(flows, step)) for step in shown], extended(store)
+        shown = [replace(step, result=whole_result(flows, step)) for step in shown]
+        flows = extended(store)
     return [describe(flows, step, cancelled) for step in shown], max(0, len(saved) - MAX_STEPS)
 
 
@@ -84,8 +85,10 @@ def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], L
     predecessor = links.pop(0) if links and links[0].n == 0 else None
     counts = flows.waiting([job.id], AFTER).get(job.id) if links else None
     if counts is not None and predecessor is not None:
-        unfinished, succeeded = predecessor.outcome is None, predecessor.outcome is State.SUCCEEDED
-        failed = not unfinished and not succeeded
+        # The counts include the predecessor, which is not a parent.
+        unfinished = int(predecessor.outcome is None)
+        succeeded = int(predecessor.outcome is State.SUCCEEDED)
+        failed = 1 - unfinished - succeeded
         counts = Waiting(counts.total - 1, counts.succeeded - succeeded, counts.failed - failed, counts.open - unfinished)
     return counts, links, predecessor
 
@@ -94,7 +97,7 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
     """Return the jobs or signals that a job waits for, or the step in which it sleeps."""
     if job.state is not State.SCHEDULED:
         return None
-    steps = steps_of(store, job)[0]
+    steps, _ = steps_of(store, job)
     if job.listening and (pending := [step for step in steps if step.pending]):
         expected = marks_of(store, job).expected
         return Wait(
@@ -103,18 +106,29 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
             any_of=list(dict.fromkeys(name for step in pending for name in step.names)),
             expects={step.awaited: str(expected[step.name]) for step in pending if step.name in expected},
         )
-    if not (job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps))):
-        asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now]
-        asleep = [step for step in asleep if not step.cancelled]
-        first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
-        return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
+    if job.blocked or (job.listening and any(step.jobs and step.jobs.open for step in steps)):
+        return _wait_for_jobs(store, job, steps)
+    return _sleep(job, steps, now)
+
+
+def _sleep(job: JobRow, steps: list[SavedStep], now: Micros) -> Wait | None:
+    """Return the sleep, or the backoff of a step, that ends nearest to the job's due time."""
+    asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now and not step.cancelled]
+    first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
+    return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
+
+
+def _wait_for_jobs(store: Store, job: JobRow, steps: list[SavedStep]) -> Wait:
+    """Return the wait for the job's parents or, if none is unfinished, for the jobs of its first unfinished step."""
     counts, links, predecessor = parents_of(store, job)
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
     name = None
     if counts is None or not counts.open:
         for step in steps:
             if step.jobs is not None and step.jobs.open:
-                name, counts, links = step.name, step.jobs, extended(previews(store)).links(job.id, _MAX_LINKS, step.name)
+                name = step.name
+                counts = step.jobs
+                links = extended(previews(store)).links(job.id, _MAX_LINKS, step.name)
                 break
     unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
     ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent

@@ -145,7 +145,8 @@ def _acquire_locks(source: Endpoint, target: Endpoint) -> TransferLock:
     if lock is not None and lock.done:
         return lock
     if lock is not None:
-        return _take_over(source, target, replace(lock, run=_run_id(int(lock.run[:4] or 0) + 1)))
+        last_run = int(lock.run[:4] or 0)  # `_run_id` puts the number first
+        return _take_over(source, target, replace(lock, run=_run_id(last_run + 1)))
     wanted = TransferLock(new_id(), source.location, target.location, source.store.vitals().now, leaving=True, run=_run_id(1))
     try:
         source.store.seal(wanted)

@@ -92,10 +92,10 @@ def differences(
         found += named or ["the digests differ, but the jobs do not: something changed while they were read"]
     elif (expected := _counts(source)) != _counts(target):
         found.append(_count_mismatch(expected, sent))
-    copied = sum(
-        len(set(keys).intersection(extended(target.store).find_keys([key.name for key in keys])))
-        for keys in lasting_keys.pages(extended(source.store))
-    )
+    copied = 0
+    for keys in lasting_keys.pages(extended(source.store)):
+        in_target = extended(target.store).find_keys([key.name for key in keys])
+        copied += len(set(keys).intersection(in_target))
     if copied != sent.keys:
         found.append(f"the target has {copied} of the source's {sent.keys} lasting keys")
     return found + _other_differences(source, target, lock) + series_differences(source, target)
@@ -115,7 +115,9 @@ def _count_mismatch(counted: Counter[tuple[str, str, State]], sent: Checksum) ->
 
 def _other_differences(source: Endpoint, target: Endpoint, lock: TransferLock) -> list[str]:
     """Compare task defaults, pauses and limits. The target may have additional ones."""
-    tasks, pauses, sizes = target.store.declarations(), target.store.pauses(), target.store.overrides()
+    tasks = target.store.declarations()
+    pauses = target.store.pauses()
+    sizes = target.store.overrides()
     found = [f"the target lacks the task {each.name}" for each in source.store.declarations() if each not in tasks]
     found += [f"the target lacks the pause of {each.queue}" for each in source.store.pauses() if each not in pauses]
     found += [
@@ -125,6 +127,7 @@ def _other_differences(source: Endpoint, target: Endpoint, lock: TransferLock) -
         copied = extended(target.store).find_key_sizes([(each.name, each.key) for each in page])
         lost = {each.name for each in page if str(copied.get((each.name, each.key))) != each.size}
         found += [f"the target lacks the size of a key of {name}" for name in sorted(lost)]
+    # Loading the partitions again returns how many of them differed.
     if lacking := sum(target.store.load_rooms(lock.id, partitions) for partitions in source.limit_states()):
         found.append(f"{lacking} limit partitions had different timestamps in the target")
     return found
@@ -163,10 +166,11 @@ def _pair_by_id(source: Endpoint, target: Endpoint) -> Iterator[tuple[ExportedJo
 
 
 def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
-    if one is None or other is None:
-        return (
-            f"the target has an extra job {other.job.id}" if other else f"the target lacks the job {one.job.id if one else ''}"
-        )
+    if one is None:
+        assert other is not None
+        return f"the target has an extra job {other.job.id}"
+    if other is None:
+        return f"the target lacks the job {one.job.id}"
     names = [name for name in one.job.__struct_fields__ if getattr(one.job, name) != getattr(other.job, name)]
     pairs = enumerate(zip_longest(one.attempts, other.attempts), start=1)
     names += [f"attempt {number}" for number, (expected, actual) in pairs if expected != actual]

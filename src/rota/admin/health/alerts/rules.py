@@ -116,7 +116,8 @@ def evaluate(
         elif gone.announced:
             resolved.append(gone)
     firing.sort(key=lambda alert: alert.announced is not Severity.CRITICAL)
-    return AlertState(now, tuple(kept)), Changes(now, tuple(firing), tuple(resolved)) if firing or resolved else None
+    changes = Changes(now, tuple(firing), tuple(resolved)) if firing or resolved else None
+    return AlertState(now, tuple(kept)), changes
 
 
 def split(changes: Changes, most: int, fits: Callable[[Changes], bool]) -> tuple[Changes, Changes | None]:
@@ -129,8 +130,13 @@ def split(changes: Changes, most: int, fits: Callable[[Changes], bool]) -> tuple
             Changes(changes.at, changes.firing[number:], changes.resolved[resolved:]),
         )
 
-    first, rest = cut(next((number for number in range(most, 1, -1) if fits(cut(number)[0])), 1))
-    return first, rest if rest.firing or rest.resolved else None
+    for number in range(most, 1, -1):
+        first, rest = cut(number)
+        if fits(first):
+            break
+    else:
+        first, rest = cut(1)
+    return first, (rest if rest.firing or rest.resolved else None)
 
 
 def still_deliverable(undelivered: Sequence[Changes], now: Micros) -> list[Changes]:

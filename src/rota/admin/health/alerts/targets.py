@@ -195,8 +195,10 @@ def hide_library_logs() -> None:
 
 def _scheme(service: Any) -> str:
     """Return the URL scheme under which this module lists the service, or an empty string. A service may have several."""
-    declared = (service.protocol, service.secure_protocol)
-    schemes = [scheme for each in declared if each for scheme in ([each] if isinstance(each, str) else each)]
+    schemes: list[str] = []
+    for declared in (service.protocol, service.secure_protocol):
+        if declared:
+            schemes += [declared] if isinstance(declared, str) else declared
     return next((scheme for scheme in schemes if scheme in _INCIDENT_KEYS or scheme in _NEVER_RESOLVED), "")
 
 

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -28,8 +28,14 @@ _MAX_LISTED = 10
 """The most problems in one message."""
 
 A = TypeVar("A", bound=WatchedApp)
-_Reading = tuple[Sequence[Problem], Sequence[Finding]]
-"""A store's problems, and its earlier findings that cannot be judged now."""
+
+
+class _Reading(NamedTuple):
+    """The result of checking one store."""
+
+    problems: Sequence[Problem]
+    unjudged: Sequence[Finding]
+    """Its earlier findings that cannot be judged now."""
 
 
 class Watcher(Generic[A]):
@@ -47,24 +53,32 @@ class Watcher(Generic[A]):
         ping: Ping | None,
         file: StateFile,
     ) -> None:
-        self._apps, self._check, self._timeout, self._policy = apps, check, timeout, policy
-        self._compose, self._targets, self._ping, self._file = compose, targets, ping, file
+        self._apps = apps
+        self._check = check
+        self._timeout = timeout
+        self._policy = policy
+        self._compose = compose
+        self._targets = targets
+        self._ping = ping
+        self._file = file
         self._saved = file.load()
         self._saved.undelivered = {target.key: self._saved.undelivered.get(target.key, []) for target in targets}
         self._errors: dict[str, str] = {}
 
     def run_round(self) -> None:
         readings = self._read_stores()
-        found = {name: None if each is None else each[0] for name, each in readings.items()}
-        undecided = {finding for each in readings.values() if each is not None for finding in each[1]}
+        found = {name: None if each is None else each.problems for name, each in readings.items()}
+        undecided = {finding for each in readings.values() if each is not None for finding in each.unjudged}
         now = machine_now()
         self._saved.state, changes = evaluate(self._saved.state, found, self._policy, now, undecided)
         if changes is not None:
             message = self._compose(changes)
             log.log(logging.WARNING if changes.firing else logging.INFO, "%s", " ".join(message.body.split()))
             for target in self._targets:
-                if target.resolves or changes.firing:
-                    self._saved.undelivered[target.key].append(changes if target.resolves else replace(changes, resolved=()))
+                if target.resolves:
+                    self._saved.undelivered[target.key].append(changes)
+                elif changes.firing:
+                    self._saved.undelivered[target.key].append(replace(changes, resolved=()))
         self._file.save(self._saved)  # before sending, so that a kill repeats a message instead of losing it
         for target in self._targets:
             self._deliver(target, now)
@@ -75,7 +89,7 @@ class Watcher(Generic[A]):
         errors = {name: one_line(str(each)) for name, each in found.items() if isinstance(each, RotaError)}
         for name, error in errors.items():
             if error != self._errors.get(name):
-                log.warning("cannot check the store%s: %s", name and f" {name}", error)
+                log.warning("cannot check the store%s: %s", f" {name}" if name else "", error)
         self._errors = errors
         return {name: None if isinstance(each, RotaError) else each for name, each in found.items()}
 
@@ -84,7 +98,7 @@ class Watcher(Generic[A]):
         earlier = [alert.finding for alert in self._saved.state.alerts if alert.finding.store == name]
         try:
             problems = self._check(app)
-            return problems, unjudged(app.store, earlier, problems, app.now())
+            return _Reading(problems, unjudged(app.store, earlier, problems, app.now()))
         except RotaError:
             raise
         except Exception as error:  # a damaged or custom store must not end the watch of the others
@@ -105,7 +119,10 @@ class Watcher(Generic[A]):
             except DeliveryFailed as error:
                 log.error("cannot notify %s, retrying in the next round: %s", target.label, error)
                 return
-            undelivered[:1] = [] if rest is None else [rest]
+            if rest is None:
+                del undelivered[0]
+            else:
+                undelivered[0] = rest
             self._file.save(self._saved)
             log.info("notified %s", target.label)
 

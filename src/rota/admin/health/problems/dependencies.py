@@ -78,9 +78,10 @@ def stuck_sequences(store: Store, retrying: Sequence[JobRow]) -> list[Problem]:
 
 def _sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
     """Return those of these jobs for which the next job of their sequence waits."""
-    return [
-        job
-        for job in [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)][:MAX_ONE_BY_ONE]
-        if (followers := extended(store).followers(job.id, MAX_TRENDS))
-        and any(each.blocked and each.sequence == job.sequence for each in previews(store).get(followers))
-    ]
+    candidates = [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)]
+    heads = []
+    for job in candidates[:MAX_ONE_BY_ONE]:
+        followers = extended(store).followers(job.id, MAX_TRENDS)
+        if followers and any(each.blocked and each.sequence == job.sequence for each in previews(store).get(followers)):
+            heads.append(job)
+    return heads

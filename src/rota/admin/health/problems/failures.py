@@ -161,6 +161,11 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
         return True
     if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
         return True
+    return _has_unusual_share(health, usual)
+
+
+def _has_unusual_share(health: TaskHealth, usual: Usual) -> bool:
+    """Return whether too large a share of the task's recent jobs has failed. A task with few jobs is judged over an hour."""
     recent = health.activity(RECENT)
     jobs = recent.succeeded + recent.failed + len(health.within(RECENT, health.retrying))
     span = FAILURE_REPORTED_FOR if recent.errors and jobs < _MIN_JOBS else RECENT
@@ -168,18 +173,22 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     recovered = recent.succeeded and not ongoing
     if recovered and span == RECENT:
         return False
-    activity, kept = health.activity(span), health.within(span, health.failed)
+    activity = health.activity(span)
+    kept = health.within(span, health.failed)
     if health.streak is not None and not activity.succeeded and health.streak.last_success >= health.since(span):
         return False  # neither the history nor the retained jobs count its successes
     failed = _without_abandons(kept)
     # Failures that only the history has were retried or deleted, unless there is no streak, or it has no room for them.
     if not recovered and (health.streak is None or len(kept) >= MAX_FAILURES):
         unlisted = max(0, activity.failed - len(kept))
-        failed += unlisted if health.streak is None else unlisted * failed // len(kept)
+        if health.streak is None:
+            failed += unlisted
+        else:
+            failed += unlisted * failed // len(kept)  # assumes the same share of `Abandon` as among the listed ones
     failing = failed + len(health.within(span, health.retrying))
-    return (failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, 0.25)) or (
-        failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, 0.5)
-    )
+    if failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, share=0.25):
+        return True
+    return failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, share=0.5)
 
 
 def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: Micros) -> bool:
@@ -192,10 +201,13 @@ def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: M
 
 def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | None:
     """Report an outage. Warn of retrying or newly failed jobs, unless nearly all recent attempts succeeded."""
-    task, recent, outage = health.task, health.activity(RECENT), is_outage(health, usual)
+    task = health.task
+    recent = health.activity(RECENT)
+    outage = is_outage(health, usual)
     since = min(now - FAILURE_REPORTED_FOR, health.last_success) if outage else now - FAILURE_REPORTED_FOR
     jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
-    jobs = jobs or list(health.failed[:1] if health.run_failed and outage else ())
+    if not jobs and health.run_failed and outage:
+        jobs = list(health.failed[:1])
     # The history also has the failures of jobs that have since been retried or deleted. A streak does not.
     if recent.succeeded:
         unlisted = recent.failed if health.streak is None else 0
@@ -206,7 +218,15 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     works = errors < FAILING_RATE * (errors + recent.succeeded)
     if task == OTHER or not (outage or (has_failures and not works)):
         return None
-    text, severity = f"{task} is failing", Severity.of(outage=outage)
+    return _failing_problem(health, jobs, since, outage=outage)
+
+
+def _failing_problem(health: TaskHealth, jobs: Sequence[FailedJob], since: Micros, *, outage: bool) -> Problem:
+    """Describe a failing task, with a sample of the most common error of its `jobs` if one of them is still stored."""
+    task = health.task
+    recent = health.activity(RECENT)
+    text = f"{task} is failing"
+    severity = Severity.of(outage=outage)
     if recent.errors:
         text += f" ({recent.errors:,} of {recent.errors + recent.succeeded:,} attempts in 15 minutes)"
     if not jobs:
@@ -247,6 +267,7 @@ def _period_start(jobs: Sequence[FailedJob], failed: Sequence[FailedJob], since:
 
 
 def _without_abandons(jobs: Sequence[FailedJob]) -> int:
+    """Count the jobs that did not raise `Abandon`."""
     return sum(job.error_type != _ABANDON for job in jobs)
 
 
@@ -261,21 +282,13 @@ def find_outages(
     store: Store, failing: FailingJobs, cancelled: Sequence[JobRow], streaks: Mapping[str, Streak], now: Micros
 ) -> list[Problem]:
     """Return the failing tasks, the one with most jobs first, and then the expiring ones. `cancelled` has the latest first."""
-    totals, recorded = usual_activity(store), {RECENT: _activity(store, RECENT, now)}
+    totals = usual_activity(store)
+    recorded = {RECENT: _activity(store, RECENT, now)}
     waiting = failing.retrying or ()
     polling = {job.task for job in waiting if job.error_type == RETRY}
     retrying = _by_task(job for job in waiting if job.error_type != RETRY)
-    listed = {job.id for job in (*failing.failed, *waiting)}
-    pruned = {
-        each.id: FailedJob(each.id, task, streak.queue, each.at, each.error_type, "")
-        for task, streak in streaks.items()
-        for each in streak.failures
-        if each.id not in listed
-    }
-    older = _still_kept(store, pruned.values()) if isinstance(failing.failed, Partial) else []
-    for job in older:
-        del pruned[job.id]
-    failed = _by_task(sorted([*failing.failed, *older, *pruned.values()], key=lambda job: -job.failed_at))
+    failed, pruned = _failed_by_task(store, failing, streaks)
+    # The task and the time of each expiry, and then of each task's last failure.
     troubles = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
     troubles += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
     expired = {task for task, _ in troubles}
@@ -284,20 +297,21 @@ def find_outages(
     if len(cancelled) >= MAX_EXAMINED:
         hidden = hidden_cancellations(store, recorded[RECENT], totals, cancelled[-1].finished_at or 0)
     chains = failing_chains(store, [*cancelled, *hidden])
-    if not (
+    has_symptoms = (
         retrying
         or chains
         or any(streak.failed_runs for streak in streaks.values())
         or any(activity.errors or activity.expired for activity in recorded[RECENT].values())
         or any(at > min(totals.get(task, _NONE).last_success, now - FAILURE_REPORTED_FOR) for task, at in troubles)
-    ):
+    )
+    if not has_symptoms:  # a healthy store is spared the reads below
         return []
+
     succeeded = previews(store).latest(State.SUCCEEDED, MAX_EXAMINED)
     recorded |= {span: _activity(store, span, now) for span in SPANS if span != RECENT}
     periods = [_period(now - span, recorded[span], succeeded, cancelled) for span in SPANS]
-    retained = {job.task: job.finished_at or 0 for job in reversed(succeeded)}
-    oldest = (succeeded[-1].finished_at or 0) if succeeded else now
-    retained_since = oldest if len(succeeded) >= MAX_EXAMINED else min(oldest, now - FAILURE_REPORTED_FOR)
+    retained = {job.task: job.finished_at or 0 for job in reversed(succeeded)}  # each task's last success
+    retained_since = _complete_since(succeeded, now)
 
     def succeeded_at(task: str) -> Micros:
         return last_success(streaks.get(task), totals.get(task, _NONE), retained.get(task, 0), retained_since, now)
@@ -321,15 +335,46 @@ def find_outages(
         )
         for task in sorted({*failed, *retrying, *(task for task, activity in recorded[RECENT].items() if activity.errors)})
     ]
-    failed_runs = _tasks_with_failed_runs(store, tasks, now)
-    tasks = [replace(each, run_failed=each.task in failed_runs) for each in tasks]
-    in_doubt = [each for each in tasks if is_outage(each, Usual()) != is_outage(each, WORST_USUAL)]
-    usual = {each.task: _usual(store, each.task, totals, now) for each in in_doubt[:_MAX_USUAL]}
-    found = [problem for each in tasks if (problem := failing_task(each, usual.get(each.task, Usual()), now))]
+    found = _failing_tasks(store, tasks, totals, now)
     if isinstance(failing.failed, Partial) or (isinstance(waiting, Partial) and waiting):
         found = [replace(each, text=f"{each.text}; it may have more such jobs than were counted") for each in found]
     since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
-    return sorted(found, key=lambda each: -each.jobs) + expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
+    expiring = expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
+    return sorted(found, key=lambda each: -each.jobs) + expiring
+
+
+def _failing_tasks(store: Store, tasks: Sequence[TaskHealth], totals: Mapping[str, Activity], now: Micros) -> list[Problem]:
+    """Read the failed runs and the usual rates of these tasks, and report those that are failing."""
+    failed_runs = _tasks_with_failed_runs(store, tasks, now)
+    tasks = [replace(each, run_failed=each.task in failed_runs) for each in tasks]
+    # Reading a task's usual rates costs a query, so it is done only where they decide the verdict.
+    in_doubt = [each for each in tasks if is_outage(each, Usual()) != is_outage(each, WORST_USUAL)]
+    usual = {each.task: _usual(store, each.task, totals, now) for each in in_doubt[:_MAX_USUAL]}
+    return [problem for each in tasks if (problem := failing_task(each, usual.get(each.task, Usual()), now))]
+
+
+def _complete_since(succeeded: Sequence[JobRow], now: Micros) -> Micros:
+    """Return the time from which these latest successes count as all that there were."""
+    oldest = (succeeded[-1].finished_at or 0) if succeeded else now
+    return oldest if len(succeeded) >= MAX_EXAMINED else min(oldest, now - FAILURE_REPORTED_FOR)
+
+
+def _failed_by_task(
+    store: Store, failing: FailingJobs, streaks: Mapping[str, Streak]
+) -> tuple[dict[str, list[FailedJob]], Container[str]]:
+    """Return each task's failed jobs, latest first, and the ids of those that only a streak still has."""
+    listed = {job.id for job in (*failing.failed, *(failing.retrying or ()))}
+    pruned = {
+        each.id: FailedJob(each.id, task, streak.queue, each.at, each.error_type, "")
+        for task, streak in streaks.items()
+        for each in streak.failures
+        if each.id not in listed
+    }
+    older = _still_kept(store, pruned.values()) if isinstance(failing.failed, Partial) else []
+    for job in older:
+        del pruned[job.id]
+    latest_first = sorted([*failing.failed, *older, *pruned.values()], key=lambda job: -job.failed_at)
+    return _by_task(latest_first), pruned
 
 
 def _counted_failures(chain: Chain, succeeded_at: Micros) -> list[FailedJob]:
@@ -352,7 +397,9 @@ def _with_samples(store: Store, superseded: Sequence[FailedJob]) -> list[FailedJ
 
 def _still_kept(store: Store, jobs: Iterable[FailedJob]) -> list[FailedJob]:
     """Return, with their messages, those of each task's last failures that newer ones have only hidden."""
-    last = {job.id: job for each in _by_task(jobs).values() for job in nlargest(_MAX_SAMPLES, each, lambda job: job.failed_at)}
+    last: dict[str, FailedJob] = {}
+    for of_task in _by_task(jobs).values():
+        last |= {job.id: job for job in nlargest(_MAX_SAMPLES, of_task, key=lambda job: job.failed_at)}
     rows = previews(store).get(list(last)) if last else []
     return [replace(last[row.id], error=(row.reason or "")[:MAX_ERROR_LENGTH]) for row in rows if row.state is State.FAILED]
 
@@ -410,14 +457,17 @@ def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micr
         found |= {each.job.task for each in extended(store).stored_schedules(others[:MAX_EXAMINED])}
     schedules = Counter(row.task for row in rows)
     for row in rows:
-        health, runs = by_name[row.task], [job for _, job in last_runs(row)]
+        health = by_name[row.task]
+        runs = [job for _, job in last_runs(row)]
         success = 0 if health.streak is None else health.streak.schedules.get(row.name, 0)
         failures = {job.id for job in health.failed if job.id in runs and job.failed_at > success}
         # Another job of the task makes up for one failed run, unless it may be that of another schedule.
-        if len(failures) > (schedules[row.task] == 1):
+        tolerated = 1 if schedules[row.task] == 1 else 0
+        if len(failures) > tolerated:
             # A missing run that has no recorded failure was pruned after a success that may not be recorded.
             states = {job.id: job.state for job in view.get(runs)}
-            if next((id for id in runs if id not in states or states[id].final), None) in failures:
+            last_finished = next((id for id in runs if id not in states or states[id].final), None)
+            if last_finished in failures:
                 found.add(row.task)
     return found
 
@@ -470,6 +520,7 @@ def crashing_jobs(store: Store, failing: Sequence[FailedJob], tasks: Mapping[str
     jobs = previews(store).get(ids) if ids else []
     for job in islice((job for job in jobs if is_blamed(store, job)), MAX_ONE_BY_ONE):
         evidence = describe_crash(job.task, job.task in tasks and tasks[job.task].isolated)
-        text, severity = f"job {job.id} of {job.task} kills its workers: {evidence}", Severity.of(outage=not job.state.final)
+        text = f"job {job.id} of {job.task} kills its workers: {evidence}"
+        severity = Severity.of(outage=not job.state.final)
         found.append(Problem(ProblemKind.CRASHING, text, task=job.task, job=job.id, severity=severity, subject=job.id))
     return found

@@ -68,9 +68,8 @@ def is_overlong(job: JobRow, task: TaskTraits | None, usual: Micros | None, now:
     """Return whether a job has outlasted its timeout or, without one, has long shown no progress and logged nothing."""
     if (timeout := timeout_of(job, task)) is not None:
         return run_time(job, now) >= timeout + GRACE
-    return min(_silence(job, now), now - logged_at) >= (
-        _WITHOUT_HISTORY if usual is None else max(STUCK_AFTER, _FACTOR * usual)
-    )
+    allowed = _WITHOUT_HISTORY if usual is None else max(STUCK_AFTER, _FACTOR * usual)
+    return min(_silence(job, now), now - logged_at) >= allowed
 
 
 def is_at_work(job: JobRow, task: TaskTraits | None, usual: Micros | None, now: Micros, logged_at: Micros = 0) -> bool:
@@ -211,8 +210,8 @@ def oldest_job(store: Store, count: Count) -> JobRow | None:
     """Return the oldest of these jobs if a short scan finds it, or else the newest."""
     which = Filter((count.state,), queue=count.queue, task=count.task)
     scan = extended(store).scan_from(which, None, oldest_first=True) if implements(store, "scan_from") else ()
-    ids = list(islice((id for id, matches in islice(scan, _MAX_SCANNED) if matches), 1))
-    jobs = store.get(ids) if ids else store.find(which, 1)
+    oldest = next((id for id, matches in islice(scan, _MAX_SCANNED) if matches), None)
+    jobs = store.find(which, 1) if oldest is None else store.get([oldest])
     return next((job for job in jobs if job.state is count.state), None)
 
 
@@ -230,7 +229,10 @@ class _Search:
     """One search. Each cached property reads the store at most once, and only if a cheaper read found a candidate."""
 
     def __init__(self, store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> None:
-        self._store, self._counts, self._tasks, self._now = store, counts, tasks, now
+        self._store = store
+        self._counts = counts
+        self._tasks = tasks
+        self._now = now
         self._wholes: dict[str, JobRow] = {}
         self._logged: dict[str, Micros] = {}
 
@@ -241,12 +243,13 @@ class _Search:
         cancelled_at = {job.id: self._cancelled_at(job) for job in cancelling}
         ignoring = [job for job in cancelling if ignores_cancel(job, cancelled_at[job.id], now)]
         overlong = [job for job in old if job not in ignoring and self._is_overlong(job)]
+        # A preview may lack the job's own timeout, so each candidate is tested again in full.
         overlong = [job for job in overlong if self._is_overlong(self._whole(job))]
-        return [
-            *self._stuck_queues({job.id for job in (*ignoring, *overlong)}),
-            *ignored_cancels(ignoring, cancelled_at, now),
-            *overlong_jobs(overlong, self._tasks, self._usual if overlong else {}, now),
-        ], [*ignoring, *overlong]
+        hung = [*ignoring, *overlong]
+        found = self._stuck_queues({job.id for job in hung})
+        found += ignored_cancels(ignoring, cancelled_at, now)
+        found += overlong_jobs(overlong, self._tasks, self._usual if overlong else {}, now)
+        return found, hung
 
     @cached_property
     def _workers(self) -> list[WorkerRow]:
@@ -266,7 +269,10 @@ class _Search:
         return {task: usual_run_time(activity) for task, activity in usual_activity(self._store).items()}
 
     def _is_overlong(self, job: JobRow) -> bool:
-        task, usual, now = self._tasks.get(job.task), self._usual.get(job.task), self._now
+        task = self._tasks.get(job.task)
+        usual = self._usual.get(job.task)
+        now = self._now
+        # The first test spares most jobs the read of their log.
         return is_overlong(job, task, usual, now) and is_overlong(job, task, usual, now, self._logged_at(job))
 
     def _logged_at(self, job: JobRow) -> Micros:
@@ -297,7 +303,7 @@ class _Search:
         # A queue that only waits for its limits is stuck only behind a hung job.
         late = [each for each in late if each.queue not in moving and (each.state is State.QUEUED or hung)]
         moved = self._moved_queues() if late else ()
-        first: dict[str, Count] = {}
+        first: dict[str, Count] = {}  # by queue, its longest wait; queued jobs come before held ones
         for count in sorted(late, key=lambda count: count.state is State.HELD):
             if count.queue not in moved:
                 first.setdefault(count.queue, count)
@@ -310,16 +316,22 @@ class _Search:
             if job.held_by is None:
                 workers = able_workers(queue, job.task, self._workers, now)
                 load = occupancy(queue, job.due, workers, self._running, self._counts, paused)
-                busy = load.full and all(
-                    run_time(each, now) >= STUCK_AFTER and each.id not in hung and self._is_at_work(each)
-                    for each in load.running
-                )
-                found.append(starved_queue(job, waiting, load, hung, busy, now))
-            elif (holders := self._holders(*job.held_by)) and all(id in hung for id in holders):
-                found.append(blocked_queue(job, waiting, job.held_by[0], holders[0], now))
+                found.append(starved_queue(job, waiting, load, hung, self._is_busy(load, hung), now))
+                continue
+            limit, key = job.held_by
+            holders = self._holders(limit, key)
+            if holders and all(id in hung for id in holders):
+                found.append(blocked_queue(job, waiting, limit, holders[0], now))
         return found
 
+    def _is_busy(self, load: Occupancy, hung: Container[str]) -> bool:
+        """Return whether every slot has long been taken by a job that is at work."""
+        return load.full and all(
+            run_time(job, self._now) >= STUCK_AFTER and job.id not in hung and self._is_at_work(job) for job in load.running
+        )
+
     def _is_at_work(self, job: JobRow) -> bool:
+        """Test the job with ever more reads: first none, then its task's history, then its whole context and its log."""
         task, now = self._tasks.get(job.task), self._now
         if is_at_work(job, task, None, now) or is_at_work(job, task, self._usual.get(job.task), now):
             return True

@@ -28,7 +28,7 @@ RECENT: Micros = 900 * SECOND
 MAX_TRENDS = 10
 """The most queues that are examined one by one."""
 MAX_ONE_BY_ONE = 50
-"""The most sequences, crashing_jobs jobs and tasks with a long wait, that are examined one by one."""
+"""The most sequences, crashing jobs or tasks with a long wait that are examined one by one."""
 
 
 class Subject(Enum):

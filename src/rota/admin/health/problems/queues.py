@@ -148,9 +148,12 @@ def excused_waits(
     store: Store, late: Sequence[Count], counts: Sequence[Count], limits: WaitLimits, now: Micros
 ) -> set[tuple[str, str]]:
     """Return the queue and task of those `late` jobs whose backlog shrinks, and that start soon or are held back on purpose."""
+    if not supports(store, Feature.HISTORY):
+        return set()
+    # The longest wait of a queue comes last, and so is the one that stays.
     since = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
     excused: list[Count] = []
-    for queue, oldest in islice(since.items() if supports(store, Feature.HISTORY) else (), MAX_TRENDS):
+    for queue, oldest in islice(since.items(), MAX_TRENDS):
         waiting = sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD))
         points = _minutes(store, queue, oldest, now)
         if not is_draining(waiting, _depths(points)):
@@ -162,7 +165,9 @@ def excused_waits(
         else:
             excused += [count for count in own if is_held_back(count, counts)]
             excused += _outranked(store, [count for count in own if count not in excused])
-    return {(each.queue, each.task) for each in late} - {(each.queue, each.task) for each in set(late) - set(excused)}
+    # A task has a count for each state, and is excused only if all its late counts are.
+    unexcused = {(each.queue, each.task) for each in set(late) - set(excused)}
+    return {(each.queue, each.task) for each in late} - unexcused
 
 
 def _outranked(store: Store, late: Sequence[Count]) -> list[Count]:
@@ -194,6 +199,7 @@ def growing_backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list
     for count in due:
         waiting[count.queue] += count.jobs if count.queue in late else 0
     found = []
-    for queue, jobs in (+waiting).most_common(MAX_TRENDS):
+    backlogs = Counter({queue: jobs for queue, jobs in waiting.items() if jobs > 0})
+    for queue, jobs in backlogs.most_common(MAX_TRENDS):
         found += growing_backlog(queue, jobs, _depths(_minutes(store, queue, 0, now)))
     return found

@@ -45,18 +45,17 @@ def find_stopped_schedules(
     sleeping = {count.task for count in counts if count.state is State.SCHEDULED}
     if not (hung or retrying or sleeping):
         return []
-    view, declared = previews(store), {(row.task, row.name): row for row in store.schedules(now)[1]}
+    view = previews(store)
+    _, declared_rows = store.schedules(now)
+    declared = {(row.task, row.name): row for row in declared_rows}
     scheduled = {task for task, _ in declared} | {task for task, streak in streaks.items() if streak.schedules}
-    waiting = list(retrying)
-    for task in sorted(sleeping & scheduled)[:_MAX_EXAMINED]:
-        waiting += view.find(Filter((State.SCHEDULED,), task=task), _MAX_EXAMINED)
-    lingering = [job for job in waiting if is_lingering(job, now)]
-    paused = store.paused(now).queues if lingering else frozenset()
-    lingering = [job for job in lingering if not is_paused(Count(job.queue, job.task, job.state, 1, job.due), paused)]
+    lingering = _lingering_jobs(store, retrying, sleeping & scheduled, now)
+    # By schedule: the job, the time since which it may have stopped the schedule, and whether it is one of its runs.
     suspects: dict[ScheduleKey, tuple[JobRow, Micros, bool]] = {}
     for job in sorted([*hung, *lingering], key=lambda job: (job.task not in scheduled, job.id))[:_MAX_EXAMINED]:
         if (run := SCHEDULE.read(whole_call(view, job).context)) is not None:
-            suspects.setdefault((job.task, run[0]), (job, run[1], True))
+            name, scheduled_at = run
+            suspects.setdefault((job.task, name), (job, scheduled_at, True))
         elif job.key is not None:  # a job that was enqueued by hand may hold the key of its task's schedule
             for key in (key for key in declared if key[0] == job.task):
                 suspects.setdefault(key, (job, job.created_at, False))
@@ -64,20 +63,39 @@ def find_stopped_schedules(
     rows = declared | {each.key: each.state for each in (extended(store).stored_schedules(others) if others else ())}
     found = []
     for key, (job, since, is_run) in suspects.items():
-        if (row := rows.get(key)) is None or not (ids := [id for _, id in last_runs(row)]):
+        row = rows.get(key)
+        if row is None:
             continue
-        states, streak = {each.id: each.state for each in view.get(ids)}, streaks.get(job.task)
-        if not is_run and (streak is None or any(at > since and id in states for at, id in last_runs(row))):
+        ids = [id for _, id in last_runs(row)]
+        if not ids:
             continue
-        success = 0 if streak is None else streak.schedules.get(row.name, 0) if is_run else streak.last_success
+        states = {each.id: each.state for each in view.get(ids)}
+        streak = streaks.get(job.task)
+        if is_run:
+            success = 0 if streak is None else streak.schedules.get(row.name, 0)
+        elif streak is None or any(at > since and id in states for at, id in last_runs(row)):
+            continue  # nothing shows that this job's key has kept a run out
+        else:
+            success = streak.last_success
         if has_stopped(row, job, since, states, success):
             found.append(stopped_schedule(row, job, since, now))
     return found
 
 
+def _lingering_jobs(store: Store, retrying: Sequence[JobRow], tasks: Collection[str], now: Micros) -> list[JobRow]:
+    """Return the `retrying` jobs, and the scheduled jobs of these tasks, that linger and are not paused."""
+    waiting = list(retrying)
+    for task in sorted(tasks)[:_MAX_EXAMINED]:
+        waiting += previews(store).find(Filter((State.SCHEDULED,), task=task), _MAX_EXAMINED)
+    lingering = [job for job in waiting if is_lingering(job, now)]
+    paused = store.paused(now).queues if lingering else frozenset()
+    return [job for job in lingering if not is_paused(Count(job.queue, job.task, job.state, 1, job.due), paused)]
+
+
 def is_lingering(job: JobRow, now: Micros) -> bool:
     """Return whether a job that excludes others has long been retried or snoozed. One that waits in a workflow has not."""
-    has_returned = job.claim > (job.state is State.RUNNING)
+    current_claims = 1 if job.state is State.RUNNING else 0
+    has_returned = job.claim > current_claims
     excludes = job.key is not None or job.sequence is not None
     return excludes and has_returned and job.waits is None and not job.listening and now - job.created_at >= _MAX_DELAY
 
@@ -171,14 +189,17 @@ def unserved_schedules(
     found = []
     for (task, queue), due in groups.items():
         if not any(task in worker.tasks and worker.serves(queue) for worker in live):
-            start, names = "no live worker can run the jobs of stored schedules", f"such as {next(iter(due))} of {task}"
-            text, redacted = f"{start} {names} (queue {queue})", f"{start} of {task}"
+            start = "no live worker can run the jobs of stored schedules"
+            text = f"{start} such as {next(iter(due))} of {task} (queue {queue})"
+            redacted = f"{start} of {task}"
             remedy = ": start a worker that has the task and serves the queue, or delete the schedules"
             limit = limits.without_worker(queue)
         elif late := [f"{name} of {task} (due {ago(at, now)})" for name, at in due.items() if now - at >= GRACE]:
             start = "stored schedules are overdue:"
-            text, redacted = f"{start} {join_names(late)}", f"{start} those of {task}"
-            remedy, limit = "; upgrade the workers, or see their logs", STARTUP_GRACE
+            text = f"{start} {join_names(late)}"
+            redacted = f"{start} those of {task}"
+            remedy = "; upgrade the workers, or see their logs"
+            limit = STARTUP_GRACE
         else:
             continue
         severity = Severity.of(outage=now - min(due.values()) >= limit)
@@ -192,7 +213,8 @@ def current_schedules(
     store: Store, rows: Sequence[ScheduleRow], registry: ScheduleRegistry | None, workers: Sequence[WorkerRow], now: Micros
 ) -> set[ScheduleKey]:
     """Return the schedules among `rows` and in the `registry` that no deploy has removed, as far as that has an effect yet."""
-    own, live = own_queues(registry), [worker for worker in workers if worker.lease_until > now and not worker.crashed]
+    own = own_queues(registry)
+    live = [worker for worker in workers if worker.lease_until > now and not worker.crashed]
     punctual = {(row.task, row.name) for row in rows if not overdue(row, now)}
     in_doubt = {*own, *((row.task, row.name) for row in rows)} - punctual
     return punctual | still_declared(in_doubt, own, live, declarations(store) if in_doubt else ())

@@ -43,7 +43,8 @@ def stalled_workers(store: Store, counts: Sequence[Count], workers: Sequence[Wor
 
 def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
     """Narrow down the workers, with the cheapest reads first."""
-    if not suspects(overdue := overdue_counts(counts, now), workers, {}, now):
+    overdue = overdue_counts(counts, now)
+    if not suspects(overdue, workers, {}, now):
         return []
     running, in_queue = Counter[str](), Counter[tuple[str, str]]()
     for row in store.unfinished():

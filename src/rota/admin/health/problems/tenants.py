@@ -78,6 +78,7 @@ def _without_tenant(read: Callable[[Name], list[Name]], after: Name) -> Iterator
             return
         if names := [(task, name) for task, name in page if not name.startswith(SCOPED)]:
             yield names
-        task, name = after = page[-1]
-        if name.startswith(SCOPED):
+        after = page[-1]
+        task, name = after
+        if name.startswith(SCOPED):  # skip the rest of this task's names that have a tenant
             after = max(after, (task, _AFTER_SCOPED))
