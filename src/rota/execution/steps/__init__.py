@@ -7,17 +7,18 @@ Each module owns one part of the state:
 - `journal`: what is saved, and the one writer that saves more.
 - `replay` and `order`: the order in which steps return, and the saved steps that the run has skipped.
 - `branches`: the waits that are pending concurrently with other calls, and when the job suspends.
-- `activity` and `blocking`: whether a branch is busy outside steps.
+- `activity`: whether a branch is busy outside steps.
 - `attempts`: the retries and the timeout of one step.
 - `errors`: the errors of steps, and whether the task has caught them.
 - `waits` and `gathers`: sleeps, signals, messages and gathered jobs.
 - `losers`: the waits that lose a race, whether or not the task cancels them.
 - `continuation`: the messages that the run has got, and what the job keeps when it continues as new.
-- `enclosing`: the per-job resources and contexts around steps, whose rollback would undo their writes.
+- `transaction`: the `@app.transaction` that a step's function opens.
+- `legacy_resources`: the per-job resources and contexts around steps, whose rollback would undo their writes.
 - `leftovers`: the warnings for steps and messages that the task leaves open.
 - `values` and `streams`: the value of a new step, and emitted items.
 
-`runner.Steps` combines them. `rehearsal.RehearsedSteps` replays with them, but calls no step and writes nothing.
+`runner.Steps` combines them. With a `rehearsal.Rehearsal`, it replays the saved steps, but calls no step and writes nothing.
 """
 
 from rota.execution.steps.gathers import GatherFailed

@@ -53,7 +53,7 @@ class Activity:
     """
 
     def __init__(self, attempt: _Attempt, is_leftover: Callable[[Context], bool]) -> None:
-        """`is_leftover` tells the contexts of steps that have ended. No replay starts what those have left running."""
+        """`is_leftover` returns whether a context is that of an ended step. No replay starts what that has left running."""
         self._attempt = attempt
         self._is_leftover = is_leftover
         self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
@@ -66,8 +66,8 @@ class Activity:
     def note_caller(self, flow: object) -> None:
         """Call it from the branch itself. A pool's thread is a branch only while it works for its present future."""
         if flow is not self._attempt.thread_or_task:
-            in_thread = is_thread(flow)
-            branch = (in_thread and blocking.served_future(outermost_first(sys._getframe()))) or flow
+            future = blocking.served_future(outermost_first(sys._getframe())) if is_thread(flow) else None
+            branch = future or flow
             self._callers.pop(branch, None)
             self._callers[branch] = None
 
@@ -82,7 +82,7 @@ class Activity:
 
     @gc_paused
     def survey(self, waiting: Collection[object], *, whole: bool = False) -> Survey:
-        """Look at the branches, of which these wait for Rota. Unless `whole`, stop at the first that is busy."""
+        """Take a snapshot, given the branches that are `waiting` for Rota. Unless `whole`, stop at the first busy branch."""
         return self._walk(waiting, sys._getframe(1), whole=whole).close()
 
     @gc_paused
@@ -96,15 +96,15 @@ class Activity:
         return self._walk(paused, sys._getframe(1), whole=False, held=held).close().busy_at is not None
 
     def _note_entered(self, task: object) -> None:
-        """Runs on the task's loop, because a task shows that only while it is suspended."""
+        """Runs on the task's loop, because a task's context managers can be read only while it is suspended."""
         if task in self.paused:
             self._entered[task] = blocking.entered_by(task)
 
     @gc_paused
     def raise_in_joiners(self, flows: Collection[object], error: BaseException) -> set[object]:
-        """These branches are about to raise what ends the run. Raise it in those that await them too.
+        """Raise the error that ends the run in the branches that await these `flows`, which are about to raise it themselves.
 
-        Returns them all.
+        Returns both the `flows` and the branches that await them.
         """
         walk = self._walk(flows, sys._getframe(1), whole=True)
         reached = walk.raise_in_joiners(error)
@@ -145,7 +145,8 @@ class _Walk:
             if each in self._visited or _has_ended(each):
                 continue
             self._visited.add(each)
-            frames, awaited = self._frames(each), None
+            frames = self._frames(each)
+            awaited = None
             with suppress(*_MOVED_ON):
                 self._visited.update(blocking.relays(frames))
                 awaited = self._awaited(each, frames)
@@ -168,10 +169,13 @@ class _Walk:
         pools = blocking.pool_threads()
         queued = [item for queue in set(pools.values()) for item in blocking.queued_items(queue)]  # first, as they move on
         taken = {thread: blocking.taken_item(self._stack(thread)) for thread in pools}
+        # A pool that counts fewer idle threads than it has without work has given one an item that it has not taken yet.
         free = Counter(blocking.pool_of(self._stack(thread)) for thread, item in taken.items() if item is None)
         self.survey.in_transit = any(blocking.idle_threads(pool) < count for pool, count in free.items() if pool is not None)
+
         items = (*queued, *filter(None, taken.values()))
         yield from (item.future for item in items if item.future not in self._visited and self._has_job(item))
+
         others = (each for each in threading.enumerate() if each not in pools and not each.name.startswith("rota-"))
         yield from filter(self._has_job, others)
 
@@ -211,20 +215,24 @@ class _Walk:
         frames = self._stack(each)
         # The thread may belong to the application, as in `drain`.
         entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
-        return tuple(frames[entries[-1] if entries and each is self._attempt.thread_or_task else 0 :])
+        if entries and each is self._attempt.thread_or_task:
+            return tuple(frames[entries[-1] :])
+        return tuple(frames)
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
         """Return what must be idle for this to be idle, or `None` if it is busy."""
-        if each in self._waiting or not (is_thread(each) or hasattr(each, "done")):
-            return []  # the latter is a lock or an event that only other branches release
+        if each in self._waiting:
+            return []
+        if not (is_thread(each) or hasattr(each, "done")):
+            return []  # a lock or an event that only other branches release
         if is_thread(each):
             return blocking.joined_by_thread(frames)
-        if not hasattr(each, "get_coro"):
+        if not hasattr(each, "get_coro"):  # a future, and no asyncio task
             return blocking.joined_by_future(each) or self._threads_for(each)
         if (waiter := each._fut_waiter) is None or waiter.done():
             return None
         self.survey.idle.add(waiter)
-        if (lock := blocking.awaited_lock(frames)) is not None and any(lock is each for each in self.held):
+        if (lock := blocking.awaited_lock(frames)) is not None and any(lock is held for held in self.held):
             return []
         return blocking.joined_by_task(frames) or [waiter]
 
@@ -264,8 +272,9 @@ class _Walk:
         libraries = tuple(map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
         frames = tuple(each for each in frames if _package(each) not in ("rota", "threading", "concurrent"))
         own = [each for each in frames if _package(each) == self._package or not each.f_code.co_filename.startswith(libraries)]
-        if (frame := own[-1] if own else next(iter(frames), None)) is None:
+        if not frames:
             return "an unknown line"
+        frame = own[-1] if own else frames[0]
         return f"{frame.f_code.co_filename}, line {frame.f_lineno}, in {frame.f_code.co_name}"
 
 
@@ -280,4 +289,8 @@ def _package(frame: FrameType) -> str:
 def _has_ended(each: Any) -> bool:
     if is_thread(each):
         return not each.is_alive()
-    return hasattr(each, "done") and (each.done() or (hasattr(each, "get_coro") and not each.get_loop().is_running()))
+    if not hasattr(each, "done"):  # a lock or an event
+        return False
+    if each.done():
+        return True
+    return hasattr(each, "get_coro") and not each.get_loop().is_running()

@@ -22,7 +22,12 @@ class Arguments:
 
     def check(self, call: Call, saved: StoredError | tuple[str, str]) -> None:
         """Record a warning, or fail the job, if this error or value is of a call with other arguments."""
-        digest = (saved.error.arguments or saved.error.digest) if isinstance(saved, StoredError) else split_digest(saved[1])[1]
+        digest: str | int | None
+        if isinstance(saved, StoredError):
+            digest = saved.error.arguments or saved.error.digest
+        else:
+            _stored, text = saved
+            _value, digest = split_digest(text)
         if digest is None or call.arguments is None or call.arguments.match(digest) or self._run.halt is not None:
             return
         problem = f"the step {call.step!r} was saved with other arguments than this run passes"

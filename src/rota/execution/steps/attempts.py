@@ -2,7 +2,7 @@
 
 To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
 A failed call may have consumed its arguments, so the task runs again and makes new ones, unless they are known to be fresh.
-Where a replay does harm of its own, it takes evidence that they were used or changed.
+Where a replay would itself do harm, the task runs again only if there is evidence that the arguments were used or changed.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from rota.execution.steps.errors import failed_try
 from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.legacy_resources import StepResources
-from rota.execution.steps.run import Call, Run
+from rota.execution.steps.run import Call, Run, StepFailure
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model import Failure
 from rota.model.control import Halt, Suspend
@@ -53,7 +53,9 @@ class _Options(NamedTuple):
 
 def _with_task_defaults(options: StepOptions, run: Run) -> _Options:
     task = run.attempt.task
-    return _Options(*options.attempts(1 if task.at_most_once else run.job.max_attempts, task.policy), options.timeout)
+    default_attempts = 1 if task.at_most_once else run.job.max_attempts
+    max_attempts, policy = options.attempts(default_attempts, task.policy)
+    return _Options(max_attempts, policy, options.timeout)
 
 
 class StepAttempts:
@@ -112,7 +114,7 @@ class StepAttempts:
         run = self._run
         while (last.until or 0) > run.now() and not run.client.app.eager:
             if last.failure is not None:
-                run.retrying.setdefault(self._call.step, (last.failure, False))
+                run.retrying.setdefault(self._call.step, StepFailure(last.failure, is_new=False))
             await self._park(self._call, self._suspension(last))
 
     async def _end_run(self, last: FailedAttempt | None) -> NoReturn:
@@ -152,7 +154,9 @@ class StepAttempts:
             return False
         must_roll_back, is_locked = await resources.after_error(self._inputs)
         timed_out, self._timed_out = self._timed_out, None
-        last = (timed_out and self._last()) or self._record(error, self._options)
+        last = self._last() if timed_out else None  # the timer has recorded a timeout already
+        if last is None:
+            last = self._record(error, self._options)
         if not (must_roll_back or is_locked):  # otherwise the end of the run writes it
             await run.io(call, self._journal.flush)
         is_last = last.until is None
@@ -212,7 +216,9 @@ class StepAttempts:
         if (options := self._options) is None or options.timeout is None:
             yield
             return
-        run, lock, ended = self._run, threading.Lock(), threading.Event()
+        run = self._run
+        lock = threading.Lock()
+        ended = threading.Event()
         timeout = options.timeout
 
         def expire() -> None:
@@ -257,17 +263,22 @@ class StepAttempts:
             raise
 
     def _timeout_error(self) -> TimeoutError:
-        seconds = ((self._options and self._options.timeout) or 0) / SECOND
+        timeout = None if self._options is None else self._options.timeout
+        seconds = (timeout or 0) / SECOND
         return TimeoutError(f"the step {self._call.step!r} timed out after {seconds:g} s")
 
     def _last(self) -> FailedAttempt | None:
+        """Return the latest failed attempt of this call of the step."""
         failed = failed_attempts(self._journal.saved, self._call.step)
         return next((each for each in reversed(failed) if each.tries == self._call.tries), None)
 
     def _record(self, error: Exception, options: _Options) -> FailedAttempt:
         """Decide what follows a failed attempt, and queue that."""
-        job, step, last = self._run.job, self._call.step, self._last()
-        number, saved, delay = last.number + 1 if last else 1, failed_try(error), None
+        job, step = self._run.job, self._call.step
+        last = self._last()
+        number = 1 if last is None else last.number + 1
+        saved = failed_try(error)
+        delay = None
         try:
             delay = next_delay(error, number, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
         except Exception:
@@ -281,10 +292,16 @@ class StepAttempts:
         until = None if delay is None else self._run.now() + delay
         failure = Failure(failure_of(error).type, saved.message) if until else None
         failed = FailedAttempt(
-            number, options.max_attempts, saved.summary, until, None if until else saved, self._call.tries, failure
+            number=number,
+            max_attempts=options.max_attempts,
+            summary=saved.summary,
+            until=until,
+            error=None if until else saved,
+            tries=self._call.tries,
+            failure=failure,
         )
         if failure is not None:
-            self._run.retrying[step] = replace(failure, trace=failure_of(error).trace), True
+            self._run.retrying[step] = StepFailure(replace(failure, trace=failure_of(error).trace), is_new=True)
         name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
         self._journal.add_due(name, msgspec.json.encode(failed).decode())
         if delay is not None:

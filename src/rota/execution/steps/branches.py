@@ -59,6 +59,7 @@ class Branches:
         self._survey: Survey | None = None
         """The last snapshot of the branches, unless a call has begun or ended since."""
         self._turning: set[Any] = set()
+        """The event loops that have yet to run their due callbacks before the next snapshot."""
         self._has_given_up = self._has_warned = False
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
         """The suspensions that end the run, each with the time at which it ends."""
@@ -104,9 +105,10 @@ class Branches:
     async def park(self, call: Call, suspend: Suspend, last_arrival: Micros | None = None) -> None:
         """Block an unfinished wait. Return when it should poll again, or raise when the run ends.
 
-        `last_arrival` is that from before the wait looked.
+        `last_arrival` is `self.last_arrival` from before the wait polled. If that has changed, the wait polls again at once.
         """
-        parked, was_concurrent = _Parked(suspend, self._run.now() + suspend.wait), self._replay.is_concurrent
+        parked = _Parked(suspend, self._run.now() + suspend.wait)
+        was_concurrent = self._replay.is_concurrent
         with self._run.lock:
             if last_arrival not in (None, self.last_arrival):
                 return
@@ -193,7 +195,9 @@ class Branches:
         with self._run.lock:
             main = self._run.attempt.thread_or_task
             for raised, _ in self._suspended.values():
-                if raised.was_caught(call, main) or (is_new and (call.flow is main or not self._is_sibling(call))):
+                if raised.was_caught(call, main):
+                    raise raised.error
+                if is_new and (call.flow is main or not self._is_sibling(call)):
                     raise raised.error
 
     def refuse(self, call: Call, halt: Halt | Suspend) -> NoReturn:
@@ -215,7 +219,8 @@ class Branches:
     async def end(self, call: Call, *, has_failed: bool) -> None:
         """The task function has ended. Unless it has succeeded, let the steps that are running finish."""
         with self._run.lock:
-            self._is_ending, self._has_failed = True, has_failed and self._run.halt is None
+            self._has_failed = has_failed and self._run.halt is None
+            self._is_ending = True
         if has_failed or self._run.halt is not None:
             await self._run.pause_while(call, lambda _wake: None if self._linger() is None else 0.01)
         if has_failed and self._replay.is_concurrent and not self._run.attempt.interrupted:
@@ -241,7 +246,8 @@ class Branches:
                 self._unpark(call)
                 parked.wake()
             return None
-        if (seconds := self._linger()) is None and self._run.halt is None and not self._has_given_up:
+        seconds = self._linger()
+        if seconds is None and self._run.halt is None and not self._has_given_up:
             seconds = self._until_idle(now)
         if seconds is not None:
             return min(seconds, _LOOK_INTERVAL if self._run.halt else self._look_at - now)
@@ -259,7 +265,9 @@ class Branches:
         busy = next((call for call in self._calls if call not in self._blocked), None)
         if busy is None or self._has_given_up or attempt.interrupted or attempt.ended is not None:
             return None
-        if (left := (self._run.latest_end(self._moved_at) or self._moved_at + _MAX_LINGER) - monotonic()) > 0:
+        deadline = self._run.latest_end(self._moved_at) or self._moved_at + _MAX_LINGER
+        left = deadline - monotonic()
+        if left > 0:
             return left
         self._has_given_up = True
         self._journal.warn(
@@ -272,21 +280,26 @@ class Branches:
         """Return the seconds after which to look at the branches again, or `None` if the job suspends."""
         run, since = self._run, self._moved_at
         is_replayed = not self._replay.is_concurrent or self._replay.has_passed({call.scope for call in self._blocked})
-        if not is_replayed and (left := since + self._replay.timeout_from(since) - now) > 0:
-            return left  # for a thread that is in no snapshot
+        if not is_replayed:
+            left = since + self._replay.timeout_from(since) - now
+            if left > 0:
+                return left  # a thread that is in no snapshot may yet call a saved step
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
         if now >= since + _GRACE and any(call.needs_new_run for call in self._parked):
             return None
         if any(call.suspends for call in self._parked):
-            return left if (left := since + _GRACE - now) > 0 else None
+            left = since + _GRACE - now
+            return left if left > 0 else None
         if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
             return pause
-        earlier, survey = self._survey, run.activity.survey({call.flow for call in self._parked})
+        earlier = self._survey
+        survey = run.activity.survey({call.flow for call in self._parked})
         self._survey = survey
         if survey.busy_at is None:
             if survey.in_transit and now < since + _MAX_TRANSIT and run.is_patient(since):
                 return pause
-            if survey == earlier or (len(survey.idle) <= 1 and not survey.loops):
+            is_single_thread = len(survey.idle) <= 1 and not survey.loops
+            if survey == earlier or is_single_thread:
                 return None
             self._await_turns(survey)
             return pause if survey.loops else 0.0
@@ -316,13 +329,15 @@ class Branches:
         survey = self._survey
         if survey is None or survey.busy_at is not None or call not in self._parked:
             survey = self._run.activity.survey(waiting | stepping, whole=True)
-        self._waiting, self._peers = survey.idle - stepping, self._errors.peers()
+        self._peers = self._errors.peers()
+        self._waiting = survey.idle - stepping
         if survey.busy_at is not None and not any(each.suspends or each.needs_new_run for each in (call, *self._parked)):
-            advice = (
-                "put slow work into a step, and end background work before the job waits, or pass suspend=True to the wait"
-                if call in self._parked
-                else f"call {call.step!r} outside transactions, and in a coroutine with its async form"
-            )
+            if call in self._parked:
+                advice = (
+                    "put slow work into a step, and end background work before the job waits, or pass suspend=True to the wait"
+                )
+            else:
+                advice = f"call {call.step!r} outside transactions, and in a coroutine with its async form"
             self._warn(f"the job was suspended while a branch was busy outside steps, at {survey.busy_at}: {advice}")
 
     def _warn(self, message: str) -> None:
@@ -347,7 +362,9 @@ class Branches:
             self._look_at = math.inf
 
     def _moved(self) -> None:
-        self._moved_at, self._survey = monotonic(), None
+        """Note that a call has begun or ended, which makes the last snapshot stale."""
+        self._moved_at = monotonic()
+        self._survey = None
         self._wake_first()
 
     def _wake_first(self) -> None:
@@ -367,5 +384,6 @@ def _with_outer(call: Call | None) -> Iterator[Call]:
 
 
 def _read_error(task: Any) -> None:
+    """Retrieve an asyncio task's exception, so that asyncio does not log it."""
     if not task.cancelled():
         task.exception()

@@ -19,7 +19,7 @@ from rota.stores.fallback import refusal
 
 
 class Continuations:
-    """Thread-safe."""
+    """The signals and messages that a run has received, and its request to continue as new. Thread-safe."""
 
     def __init__(self, run: Run, journal: Journal) -> None:
         self._run = run
@@ -68,10 +68,11 @@ class Continuations:
         raise Continue
 
     def prepare(self, streams: tuple[tuple[str, int], ...], mark: str | None) -> Continuation | None:
-        """Call it when no wait can take a message any more."""
+        """Return the continuation, if the task has asked for one. Call this when no wait can take a message any more."""
         if self.args is None:
             return None
         version = self._run.attempt.task.version
         with self._run.lock:
-            marks, signals = marks_of(list(self._journal.saved)), tuple(self._unreceived.values())
+            marks = marks_of(list(self._journal.saved))
+            signals = tuple(self._unreceived.values())
         return Continuation(self.args, marks, signals, streams, mark, version if version > 1 else None)

@@ -48,16 +48,19 @@ class Raised:
     def is_unread(self) -> bool:
         """Whether it is stored in an asyncio task or in a pool's `Future` whose result was never retrieved."""
         if not self.call.in_thread:
-            return bool(getattr(self.call.flow, "_log_traceback", False))
+            return bool(getattr(self.call.flow, "_log_traceback", False))  # asyncio's flag for an unretrieved exception
         return next(self._passed_pool(), False)
 
     def _passed_pool(self) -> Iterator[bool]:
-        """Follow the exception's traceback, from where it was last caught."""
+        """For each frame of the traceback, from where the exception was last caught, yield whether it is a thread pool's."""
         return (frame.f_globals.get("__name__") in _POOLS for frame, _ in walk_tb(self.error.__traceback__))
 
     def is_behind(self, call: Call, main: object) -> bool:
         """Return whether this call is made by code that can have seen the exception, and not by a sibling."""
-        return call.flow is main or not (call.in_thread or call.flow in self.peers)
+        if call.flow is main:
+            return True
+        is_sibling = call.in_thread or call.flow in self.peers
+        return not is_sibling
 
     def was_caught(self, call: Call, main: object) -> bool:
         """Return whether this call shows that the task has caught the exception."""
@@ -97,6 +100,7 @@ class Errors:
         self.latest: dict[str, FailedTry] = {}
         """The error of each step whose last call has raised one."""
         self._open: list[_Error] = []
+        """The errors that the task is not yet known to have caught."""
         self._caught: list[_Error] = []
         self._peers: WeakSet[Any] | None = None
 
@@ -135,22 +139,24 @@ class Errors:
 
     def replayed(self, call: Call, error: BaseException, stored: StoredError) -> None:
         with self._run.lock:
-            (self._caught if stored.mark is None else self._open).append(
-                _Error(error, call, self.peers(), stored.error, stored.mark)
-            )
+            errors = self._caught if stored.mark is None else self._open
+            errors.append(_Error(error, call, self.peers(), stored.error, stored.mark))
             self.count(call, stored.error)
 
     def count(self, call: Call, saved: FailedTry) -> None:
         """Note that a step has raised, or would have if its function had been called."""
         self.latest[call.step] = saved
         for name, tries in (saved.inner_tries | {call.step: call.tries + 1}).items():
-            self.tries[name], outer = tries, call.outer
+            self.tries[name] = tries
+            outer = call.outer
             while outer is not None:
-                outer.inner_tries[name], outer = tries, outer.outer
+                outer.inner_tries[name] = tries
+                outer = outer.outer
 
     def note(self, call: Call) -> bool:
         """Queue the errors that the task has caught, now that this call begins. Return whether to write before it goes on."""
-        main, due = self._run.attempt.thread_or_task, False
+        main = self._run.attempt.thread_or_task
+        due = False
         with self._run.lock:
             self._peers = None
             self.latest.pop(call.step, None)
@@ -165,9 +171,11 @@ class Errors:
                         self._save(each)
                         due = True
                         continue
-                    due |= went_on and not each.went_on
-                    each.went_on |= went_on
-                    each.is_read |= not each.is_unread
+                    if went_on and not each.went_on:
+                        each.went_on = True
+                        due = True
+                    if not each.is_unread:
+                        each.is_read = True
         return due
 
     def forget_uncaught(self, leaving: BaseException) -> bool:
@@ -175,7 +183,8 @@ class Errors:
         left = set(map(id, causes(leaving)))
         with self._run.lock:
             uncaught = [each for each in self._open if id(each.error) in left or not each.may_be_caught]
-            marks, unwritten = [each.mark for each in uncaught if each.mark], dict(self._journal.unwritten())
+            marks = [each.mark for each in uncaught if each.mark]
+            unwritten = dict(self._journal.unwritten())
             if unwritten.keys() >= set(marks):
                 return False
             self._journal.mark("", Mark(forgotten=marks, strict=any(each.went_on for each in uncaught)))
@@ -183,16 +192,18 @@ class Errors:
 
     def why_final(self, error: BaseException) -> str | None:
         """If every replay would raise this error again, return the advice for the job's reason."""
-        if isinstance(error, BaseExceptionGroup) and (found := next(filter(None, map(self.why_final, error.exceptions)), None)):
-            return found
+        if isinstance(error, BaseExceptionGroup):
+            for member in error.exceptions:
+                if advice := self.why_final(member):
+                    return advice
         chain = list(causes(error)) if isinstance(error, Exception) else []
         for call in (each.call for each in self._open if any(each.error is cause for cause in chain)):
             if call.failed_attempts:
                 return f"the step {call.step!r} gave up after attempt {call.failed_attempts:,}"
         step = next((each.call.step for each in self._caught if each.error is error), None)
-        return (
-            step and f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"
-        )
+        if not step:
+            return None
+        return f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"
 
     def why_stuck(self, error: BaseException | None = None) -> str | None:
         """Return advice for a run that ends without a new error of a step, although a step has never got past its error.
@@ -212,14 +223,17 @@ class Errors:
         self._open, self._caught = [], []
 
     def _save(self, error: _Error) -> None:
+        """Queue an error that the task has caught, so that every replay raises it."""
         for handled in causes(sys.exception()):  # the replay of a timeout need not wait for it
             if error.saved.cancelled and issubclass(type(handled), TimeoutError) and handled.__cause__ is error.error:
                 error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         self._open.remove(error)
         self._caught.append(error)
-        wait, saved = wait_name(error.call.step, error.call.tries), self._journal.saved
-        if error.call.tries and wait in saved and (caught := wait_mark(wait, ERROR)) not in saved:
-            self._journal.add(caught, "null")  # without it, a manual retry drops the timeout
+        wait = wait_name(error.call.step, error.call.tries)
+        if error.call.tries and wait in self._journal.saved:
+            caught_mark = wait_mark(wait, ERROR)
+            if caught_mark not in self._journal.saved:
+                self._journal.add(caught_mark, "null")  # without it, a manual retry drops the timeout
         self._journal.add(error.call.ended, encode_error(error.saved).decode())
 
 

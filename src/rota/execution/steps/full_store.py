@@ -1,7 +1,7 @@
-"""When a gather tries again whose jobs a full store has refused.
+"""Decides when a gather tries again after a full store has refused its jobs.
 
-At first it waits in its slot, because the store may be full only for a moment. Then all gathers of the process suspend their
-jobs, so that the slots go to the jobs that can free memory.
+At first the gather waits in its slot, because the store may be full only for a moment. Then all gathers of the process
+suspend their jobs, so that the slots go to the jobs that can free memory.
 """
 
 from __future__ import annotations

@@ -79,14 +79,18 @@ class Gathers:
     def _check_early(self, name: str, gather: Gather) -> None:
         """Check the calls and results now, which a real run does only when all the jobs have finished."""
         with suspended_if_unavailable():
-            children, links = children_of(gather.task, self._run.client), list(self._links(name))
+            children = children_of(gather.task, self._run.client)
+            links = list(self._links(name))
             for at in self._match(name, children, gather.calls, links):
                 if links[at].outcome is State.SUCCEEDED:
                     children.result(links[at])
 
     def _look(self, call: Call, gather: Gather) -> list[Any]:
-        run, name, fail_fast = self._run, call.step, check_flag("fail_fast", gather.fail_fast)
-        children, deadline = children_of(gather.task, run.client), self._waits.deadline(gather.timeout)
+        """Enqueue the jobs unless that has been done, wait for them, and return their results in the order of the calls."""
+        run, name = self._run, call.step
+        fail_fast = check_flag("fail_fast", gather.fail_fast)
+        children = children_of(gather.task, run.client)
+        deadline = self._waits.deadline(gather.timeout)
         listens = fail_fast or gather.timeout is not None
         if listens:
             deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
@@ -107,12 +111,16 @@ class Gathers:
             counts = run.reader().waiting([run.job.id], name).get(run.job.id)
             if counts is not None and counts.open:
                 self._wait(call, counts, deadline if listens else None, fail_fast)
+            # Only the calls of a gather from an earlier run are matched with its jobs. The list outlasts an iterator.
             calls = gather.calls = [] if is_new else list(gather.calls)
             links = [] if counts is None else self._final_links(name)
             if any(link.outcome is None for link in links) or (is_new and len(links) != gather.enqueued):
                 run.diverge()
-            positions = range(len(links)) if is_new else self._match(name, children, calls, links)
-            if not is_new:
+            positions: Sequence[int]
+            if is_new:
+                positions = range(len(links))
+            else:
+                positions = self._match(name, children, calls, links)
                 matched = [(links[at], each) for at, each in zip(positions, calls, strict=True)]
                 if replaced := self._replace_missing(name, children, matched):
                     reason = f"waits for {replaced:,} jobs of the step {name!r}"
@@ -171,8 +179,7 @@ class Gathers:
         jobs = f"{counts.open:,} of the {counts.total:,} jobs of the step {call.step!r}"
         if deadline is None:
             raise self._until_finished(f"waits for {jobs}")
-        links = self._links(call.step) if fail_fast and counts.failed else ()
-        failed = next((each for each in links if each.outcome not in (None, State.SUCCEEDED) and not is_missing(each)), None)
+        failed = self._first_failed(call.step) if fail_fast and counts.failed else None
         if failed is None:
             self._waits.listen_until(deadline, f"waits for {jobs}")
             call.over_at = deadline
@@ -182,6 +189,12 @@ class Gathers:
             self._run.client.cancel_own(unfinished)
             why = "the timeout has passed" if failed is None else f"job {failed.parent} {failed.outcome}: {failed.reason}"
             raise GatherFailed(f"{jobs} were cancelled, because {why}")
+
+    def _first_failed(self, name: str) -> Link | None:
+        for link in self._links(name):
+            if link.outcome not in (None, State.SUCCEEDED) and not is_missing(link):
+                return link
+        return None
 
     def _until_finished(self, reason: str) -> Suspend:
         """Return the suspension of a gather without a deadline. Among several branches, it must not wait for all their jobs."""
@@ -216,18 +229,24 @@ class Gathers:
     def _match(self, name: str, children: Children, calls: Iterable[Sequence[Any]], links: list[Link]) -> list[int]:
         """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
         keys = self._journal.fields(name, "jobs", "gather")
-        count, values = keys.pop("jobs"), children.values(calls)
-        fields = {key.removeprefix(_FIELD) for key in list(keys) if key.startswith(_FIELD) and not keys.pop(key)}
+        count = keys.pop("jobs")
+        values = children.values(calls)
+        fields = _pop_field_names(keys)
         advice = "compute the calls in a step, so that every run has the same"
         if not keys:  # earlier releases saved only the number
             match = Match(list(range(len(values)))) if len(values) <= count else None
-        elif keys.pop(f"task {children.task}", None) is None:
+        elif keys.pop(f"task {children.task}", None) is None:  # the saved gather is of another task
             match = None
-        elif (match := match_calls(keys, values, machine_now())) is None or match.changed:
-            if (known := children.values_without_new_defaults(calls, fields)) is not None:
-                match = match_calls(keys, known, machine_now()) or match
-            if (match is None or match.changed) and (positions := children.find_equal(calls, links)) is not None:
-                match = Match(positions)
+        else:
+            match = match_calls(keys, values, machine_now())
+            if match is None or match.changed:
+                known = children.values_without_new_defaults(calls, fields)
+                if known is not None:
+                    match = match_calls(keys, known, machine_now()) or match
+            if match is None or match.changed:
+                positions = children.find_equal(calls, links)
+                if positions is not None:
+                    match = Match(positions)
         # Without results, it is harmless if a call is missing, perhaps because its job did its work.
         if match is None or (len(values) < count and children.keeps_result is not False):
             problem = f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same"
@@ -238,8 +257,20 @@ class Gathers:
         return match.positions
 
 
+def _pop_field_names(keys: dict[str, int]) -> set[str]:
+    """Remove the keys that name fields from a saved gather, and return those names."""
+    fields = set()
+    for key in list(keys):
+        if key.startswith(_FIELD):
+            number = keys.pop(key)
+            if number == 0:
+                fields.add(key.removeprefix(_FIELD))
+    return fields
+
+
 def as_raised(link: Link, error: FailedTry) -> Link:
     """Return the link to a gathered job as it was when the gather raised, so that every replay reads the same."""
     if (outcome := error.outcomes.get(link.n)) is None:
         return link
-    return replace(link, outcome=outcome[0], reason=outcome[1], result=None)
+    state, reason = outcome
+    return replace(link, outcome=state, reason=reason, result=None)

@@ -72,7 +72,7 @@ class StepInputs:
         return any(map(_is_consumable, self._reachable()))
 
     def seem_untouched(self) -> bool:
-        """Return whether they are not used, no container has grown, and no variable or attribute has another value.
+        """Return whether the inputs are unused, no container has grown, and no variable or attribute has another value.
 
         Such a value may be a position, as the offset of a pager is.
         """

@@ -7,7 +7,7 @@ import threading
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from itertools import count, islice, takewhile
+from itertools import count, takewhile
 from typing import NamedTuple
 
 import msgspec
@@ -40,6 +40,11 @@ class Entry(NamedTuple):
     children: Sequence[NewJob]
 
 
+def _tag(stored: str) -> str:
+    _step, tag = split_name(stored)
+    return tag
+
+
 class Journal:
     """Entries are written in the order in which they were added, by the first caller of `flush`."""
 
@@ -62,7 +67,10 @@ class Journal:
         """The step that earlier runs saved last, until this run reaches it."""
         self._numbers: Counter[tuple[str, str]] = Counter()
         self._queue: deque[Entry] = deque()
-        self._written = self._last_warning = self._last_due = 0
+        self._written = 0
+        """How many entries have left the queue."""
+        self._last_warning = self._last_due = 0
+        """What `_written` will be once the last warning, or the last entry of `add_due`, is written."""
         self._writing = threading.Lock()
 
     def load(self, *, patient: bool = True) -> None:
@@ -75,14 +83,21 @@ class Journal:
             self._run.check_claim()
         with self._run.lock:
             if not self.is_loaded:
-                self.saved, self.replay_state = saved, read_replay_state(saved.items())
+                self.replay_state = read_replay_state(saved.items())
+                self.saved = saved
                 self._unreached = next((step for step, tag in map(split_name, reversed(saved)) if tag in _PROGRESS), None)
-                self._run.read_set.add(map(self._run.read_set.step, islice(reversed(saved), 1)))
+                if saved:  # the last entry stands for all the earlier ones
+                    last = next(reversed(saved))
+                    self._run.read_set.add([self._run.read_set.step(last)])
                 self.is_loaded = True
 
     def value(self, step: str) -> tuple[str, str] | None:
         """Return the stored name and the JSON of a step's value."""
-        return next(((name, self.saved[name]) for tag in ("", *TYPES) if (name := stored_name(step, tag)) in self.saved), None)
+        for tag in ("", *TYPES):
+            name = stored_name(step, tag)
+            if name in self.saved:
+                return name, self.saved[name]
+        return None
 
     def fields(self, name: str, required: str, kind: str) -> dict[str, int]:
         """Return the saved value of a wait, or fail the job if it is no such wait."""
@@ -111,7 +126,7 @@ class Journal:
 
     @property
     def has_due(self) -> bool:
-        """Whether such an entry is queued."""
+        """Whether an entry is queued that must be written before the run ends."""
         return self._written < self._last_due
 
     def add_numbered(self, step: str, tag: str, text: str) -> str:
@@ -141,7 +156,7 @@ class Journal:
         text = msgspec.json.encode({"message": message}).decode()
         log.warning("job %s (%s): %s", self._run.job.id, self._run.job.task, message)
         with self._run.lock:
-            if not any(each == text for name, each in self.saved.items() if split_name(name)[1] == SKIPPED):
+            if not any(each == text for name, each in self.saved.items() if _tag(name) == SKIPPED):
                 self.add_numbered("", SKIPPED, text)
                 self._last_warning = self._written + len(self._queue)
 
@@ -152,17 +167,18 @@ class Journal:
 
     def went_on_after(self, name: str) -> bool:
         """Return whether the task can have got the outcome of this wait: a mark says so, or later steps were saved."""
-        step = split_name(name)[0]
+        step, tag = split_name(name)
         if self.replay_state.seconds is not None and name not in self.replay_state.unordered:
-            marks = takewhile(self.saved.__contains__, (stored_name(step, SEEN, number) for number in count()))
-            timeouts = timeouts_before(name) if split_name(name)[1] == SIGNAL else 0
+            mark_names = (stored_name(step, SEEN, number) for number in count())
+            marks = takewhile(lambda each: each in self.saved, mark_names)
+            timeouts = timeouts_before(name) if tag == SIGNAL else 0
             return any(read_mark(self.saved[each]).tries >= timeouts for each in marks)
         return self.last_progress() not in (None, name)
 
     def last_progress(self, before: str | None = None) -> str | None:
         """Return the stored name of the latest step or wait. `before` names the latest, to get the one before it."""
         with self._run.lock:
-            return next((each for each in reversed(self.saved) if split_name(each)[1] in _PROGRESS and each != before), None)
+            return next((each for each in reversed(self.saved) if _tag(each) in _PROGRESS and each != before), None)
 
     def note_read(self, name: str, links: Iterable[Link]) -> None:
         """Note the links from which the wait with this stored name gets its outcome. They may be newer than the claim."""
@@ -207,7 +223,8 @@ class Journal:
         return {link.name: link.result or "null" for link in store.steps(self._run.job.id)}
 
     def _write(self, entry: Entry) -> None:
-        if (run := self._run).rehearsed is not None:
+        run = self._run
+        if run.rehearsed is not None:
             return
         if run.stopped is not None and isinstance(run.stopped.error, StoreError):
             raise run.stopped  # the entry has already been retried for long enough
@@ -233,7 +250,7 @@ class Journal:
             return
         if entry.children:
             note_success(run.client)
-        if split_name(entry.name)[1] in _PROGRESS:
+        if _tag(entry.name) in _PROGRESS:
             self._count_progress()
 
     def _drop_gather(self, name: str, error: StoreUnavailable, delay: float) -> None:
@@ -248,7 +265,8 @@ class Journal:
 
     def _count_progress(self) -> None:
         """The job has a new step, so its attempts count from this one."""
-        attempt, self.has_progressed = self._run.attempt, True
+        attempt = self._run.attempt
+        self.has_progressed = True
         # A job whose step names differ in every run makes no progress, and must run out of attempts.
         if (
             attempt.job.attempt > 1

@@ -19,7 +19,7 @@ log = logging.getLogger("rota")
 
 
 def warn_of_open_steps(journal: Journal, calls: Iterable[Call]) -> None:
-    """A wait has no work to lose, and a step that the task has cancelled, such as the loser of a race, is not forgotten."""
+    """Warn of the steps that the task has not awaited. A wait has no work to lose, and a cancelled step was not forgotten."""
     names = sorted(call.step for call in calls if call.outer is None and not call.waits and not _is_cancelled(call.flow))
     for name in names:
         journal.warn(
@@ -33,9 +33,11 @@ def warn_of_taken(run: Run, journal: Journal, waits: Iterable[str]) -> None:
     for wait in waits:
         if wait in journal.saved and MESSAGE in journal.fields(wait, "until", "wait"):
             with suppress(RotaError):
-                if (taken := read_signal(run.client.link_store(), run.job.id, wait)) is not None and taken.result is not None:
+                taken = read_signal(run.client.link_store(), run.job.id, wait)
+                if taken is not None and taken.result is not None:
+                    step, _tag = split_name(wait)
                     journal.warn(
-                        f"the wait {split_name(wait)[0]!r} took a message, but the task returned without getting it: to wait "
+                        f"the wait {step!r} took a message, but the task returned without getting it: to wait "
                         "for several things, use wait_any, which takes nothing"
                     )
 
@@ -61,4 +63,5 @@ def warn_of_unread(run: Run, journal: Journal, unreceived: str | None) -> None:
 
 
 def _is_cancelled(flow: object) -> bool:
-    return bool(getattr(flow, "cancelling", int)())
+    """Return whether this is an asyncio task that is being cancelled. A thread has no `cancelling`."""
+    return hasattr(flow, "cancelling") and bool(flow.cancelling())

@@ -90,7 +90,8 @@ class Enclosing:
 
     def saved(self, step: str, used: list[Openable], maybe_used: list[Openable], *, in_block: bool) -> None:
         """Note a new step, and the resources in whose open transactions it is not saved."""
-        self.has_new_step, task = True, self.run.attempt.task
+        self.has_new_step = True
+        task = self.run.attempt.task
         if self.run.client.app.eager:  # it runs a job once
             return
         for resource in set(used) - self._warned:
@@ -126,7 +127,9 @@ class Enclosing:
         """Note that the resources, or else the `contexts`, have closed with an error."""
         for what in [each for each in self._at_risk if (each == _CONTEXT) == contexts]:
             steps = self._at_risk.pop(what)
-            names = ", ".join(map(repr, steps[:_MAX_NAMES])) + ", …" * (len(steps) > _MAX_NAMES)
+            names = ", ".join(map(repr, steps[:_MAX_NAMES]))
+            if len(steps) > _MAX_NAMES:
+                names += ", …"
             self._warn(
                 f"{what} closed with an error after these steps were saved: {names}. If it is a transaction, their writes in "
                 "it are lost, because a saved step does not run again: open the transaction inside the step, or use step_within"
@@ -139,7 +142,9 @@ class Enclosing:
             raise Suspend(0, "commits its steps before it waits")
         scope = self.run.innermost_scope()
         for resource, (value, *_) in (scope.enclosing() | scope.resources()).items():
-            now = None if resource in self._warned or self.run.client.app.eager else await _activity(value, call)
+            if resource in self._warned or self.run.client.app.eager:
+                continue
+            now = await _activity(value, call)
             if now is Activity.WRITTEN or (now is Activity.OPEN and is_on_sqlite(value)):
                 self._warned.add(resource)
                 self._warn(
@@ -184,21 +189,23 @@ class StepResources:
 
     async def before_save(self, inputs: StepInputs) -> None:
         """Find the enclosing resources that the step has used, and have it saved in the transaction of one."""
-        joined = self._enclosing.joined
+        joined_resource, _step = self._enclosing.joined or (None, None)
         for resource, (value, *_) in self.own.enclosing().items():
-            before, now = self._before.get(resource), await _activity(value, self._call)
+            before = self._before.get(resource)
+            now = await _activity(value, self._call)
             if now is Activity.NONE:
                 continue
             is_given = resource in self.own.shared or any(each is value for each in inputs.objects())
             has_written = before is not None and now is not None and now.value > before.value
-            if is_used := has_written or (is_given and (now is not None or hasattr(value, "commit"))):
+            is_used = has_written or (is_given and (now is not None or hasattr(value, "commit")))
+            if is_used:
                 self._used.append(resource)
             elif is_given or now is Activity.WRITTEN:
                 self._maybe_used.append(resource)
             if now is not None and self._followed is None:
                 # While it has the write lock of the store's file, no other connection can save the step.
                 has_lock = now is Activity.OPEN and is_on_sqlite(value)
-                if (is_used or has_lock or (joined is not None and joined[0] is resource)) and self._scope.follow(value):
+                if (is_used or has_lock or resource is joined_resource) and self._scope.follow(value):
                     self._followed = resource
 
     async def after_error(self, inputs: StepInputs) -> tuple[bool, bool]:
@@ -208,14 +215,17 @@ class StepResources:
         """
         await self.before_save(inputs)
         activities = [await _activity(each.value, self._call) for each in self.own.enclosing().values()]
-        return self._scope.in_block or bool(self._used) or Activity.WRITTEN in activities, self._followed is not None
+        must_roll_back = self._scope.in_block or bool(self._used) or Activity.WRITTEN in activities
+        is_locked = self._followed is not None
+        return must_roll_back, is_locked
 
     def after_save(self) -> None:
         enclosing, step = self._enclosing, self._call.step
         safe = None if self._scope.is_elsewhere else self._followed
         if safe is not None and step in enclosing.journal.joined:
             enclosing.saved_in(safe, step, is_wanted=safe in self._used or self._scope.in_block)
-        used, maybe_used = ([each for each in found if each is not safe] for found in (self._used, self._maybe_used))
+        used = [each for each in self._used if each is not safe]
+        maybe_used = [each for each in self._maybe_used if each is not safe]
         enclosing.saved(step, used, maybe_used, in_block=self._scope.in_block)
 
 
@@ -223,7 +233,9 @@ def _is_in_transaction(value: object) -> bool:
     """Does no I/O. An enqueue and a step join Django's transaction by themselves."""
     with suppress(Exception):  # it is no connection, or a closed one
         native = adapter_for(value).native
-        if (state := getattr(native, "in_transaction", None) or getattr(native, "is_in_transaction", None)) is not None:
+        # The drivers differ in the name, and in whether it is a method or an attribute.
+        state = getattr(native, "in_transaction", None) or getattr(native, "is_in_transaction", None)
+        if state is not None:
             return bool(state() if callable(state) else state)
         return bool(native.info.transaction_status)
     return False
@@ -231,8 +243,10 @@ def _is_in_transaction(value: object) -> bool:
 
 def _watch_for_close(value: object) -> Callable[[], bool]:
     """If the value is a SQLAlchemy session in a transaction, return a check for whether closing it has discarded that."""
-    if (session := session_of(value)) is None or (root := session.get_transaction()) is None:
-        return bool
+    session = session_of(value)
+    root = None if session is None else session.get_transaction()
+    if session is None or root is None:
+        return lambda: False
     from sqlalchemy import event
 
     endings: list[object] = []

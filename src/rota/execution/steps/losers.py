@@ -17,7 +17,7 @@ _POLL = 0.001
 
 
 class Losers:
-    """Thread-safe."""
+    """Tracks the waits in progress, and which of them the task has cancelled or no longer awaits. Thread-safe."""
 
     def __init__(self, run: Run, journal: Journal) -> None:
         self._run = run
@@ -45,7 +45,8 @@ class Losers:
 
     def enter(self, call: Call) -> None:
         with self._run.lock:
-            self._waits[call.step], call.cancellations = call, self._cancellations[call.stored]
+            self._waits[call.step] = call
+            call.cancellations = self._cancellations[call.stored]
             self._is_cancelled[call.stored] = False
             if not call.in_thread and blocking.runs_only(call.flow, StepMethods.areceive_next):
                 self._watched.add(call)
@@ -56,11 +57,12 @@ class Losers:
         with self._run.lock:
             if call.waits and self._waits.get(call.step) is call:
                 del self._waits[call.step]
-                self._cancellations[call.stored] += cancelled
+                if cancelled:
+                    self._cancellations[call.stored] += 1
                 self._is_cancelled[call.stored] = cancelled and self._run.halt is None and not self._run.has_ended
                 self._watched.discard(call)
                 self._overtaken.discard(call)
-                call.is_forsaken = bool
+                call.is_forsaken = lambda: False
             self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
 
     def mark_cancelled(self) -> None:
@@ -71,7 +73,8 @@ class Losers:
                 return
             for wait, is_cancelled in self._is_cancelled.items():
                 marks = next(number for number in count() if cancel_mark(wait, number) not in saved)
-                if wait in saved and marks % 2 != is_cancelled:
+                is_marked_cancelled = marks % 2 == 1  # the marks alternate between giving up and taking up again
+                if wait in saved and is_marked_cancelled != is_cancelled:
                     self._journal.add_due(cancel_mark(wait, marks), "{}")
 
     def warn_if_forsaken(self, call: Call) -> None:

@@ -46,7 +46,7 @@ class Waiter:
     event: str | None = None
     rank: tuple[int, ...] = ()
     """Of those that wait for `Goal.QUIET`, the lowest goes first."""
-    is_forsaken: Callable[[], bool] = bool
+    is_forsaken: Callable[[], bool] = lambda: False
     """Returns whether nothing awaits its outcome. It then lets the others go first, while the task may yet come to it."""
     wake: Callable[[], object] = lambda: None
     yields: int = 0
@@ -75,6 +75,7 @@ class Order:
         self._skipped = {event for event in events if split_name(event)[0] in skipped}
         """The events that a run has skipped. They are expected again once one of them occurs."""
         self._present: set[str] = set()
+        """The events whose steps the task has called."""
         self._waiters: dict[Goal, dict[object, Waiter]] = {goal: {} for goal in Goal}
         self._recipient: _Recipient | None = None
         self._has_acted = True
@@ -98,19 +99,24 @@ class Order:
         return (head := self.head()) is not None and head not in self._present and not self.running
 
     def head(self) -> str | None:
-        while self._heap and self._heap[0][1] not in self._expected:
+        """Return the next event that is expected. Withdrawn events leave the heap only here."""
+        while self._heap:
+            _position, event = self._heap[0]
+            if event in self._expected:
+                return event
             heappop(self._heap)
-        return self._heap[0][1] if self._heap else None
+        return None
 
     def is_before(self, event: str | None, position: Position) -> bool:
-        return event in self._positions and self._positions[event or ""] < position
+        return event is not None and event in self._positions and self._positions[event] < position
 
     def has(self, event: str) -> bool:
         return event in self._positions
 
     def arrive(self, flow: object, event: str | None) -> None:
         """Note that an asyncio task or a thread has called a step. If the step has an event, it will wait for its turn."""
-        if (recipient := self._recipient) is not None and recipient.flow is flow and recipient.loop is None:
+        recipient = self._recipient
+        if recipient is not None and recipient.flow is flow and recipient.loop is None:
             recipient.until = min(recipient.until, monotonic() + (0 if self._has_acted else _PAUSE))
         if event is not None:
             self._restore(event)
@@ -119,7 +125,7 @@ class Order:
 
     def append(self, event: str) -> str | None:
         """Give a new outcome the next turn after the other new ones. Return the saved event that it goes before, if any."""
-        saved = (entry for entry in self._heap if entry[1] in self._expected and entry[1] in self._saved)
+        saved = ((at, each) for at, each in self._heap if each in self._expected and each in self._saved)
         position, before = min(saved) if self._saved_left else ((math.inf, math.inf), None)
         self._positions[event] = just_before(position, next(self._numbers))
         self._saved.discard(event)
@@ -141,7 +147,8 @@ class Order:
         self._present.discard(event)
         if event in self._expected:
             self._expected.remove(event)
-            self._saved_left -= event in self._saved
+            if event in self._saved:
+                self._saved_left -= 1
         self.wake()
 
     def skip(self) -> list[str]:
@@ -183,6 +190,7 @@ class Order:
             self._waiters[Goal.REPLAYED].clear()
 
     def _next(self) -> Waiter | None:
+        """Return the waiter that may proceed next, if any."""
         if self.is_replayed and not self._has_acted and self._waiters[Goal.REPLAYED]:
             return next(iter(self._waiters[Goal.REPLAYED].values()))
         if (head := self.head()) is not None:
@@ -214,6 +222,7 @@ class Order:
         return None if left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)
 
     def _restore(self, event: str) -> None:
+        """Expect this event again. If it was skipped, expect all the skipped events again."""
         if event in self._skipped:
             for each in self._skipped & self._positions.keys():
                 self._expect(each)
@@ -224,5 +233,6 @@ class Order:
     def _expect(self, event: str) -> None:
         if event not in self._expected:
             self._expected.add(event)
-            self._saved_left += event in self._saved
+            if event in self._saved:
+                self._saved_left += 1
             heappush(self._heap, (self._positions[event], event))

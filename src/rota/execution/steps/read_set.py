@@ -71,9 +71,11 @@ class ReadSet:
         """Make a write, and return whether the store has taken it. `last` is its last link, if it is sure to add that."""
         if not self._keeps_joined():
             return False
-        last = last and replace(last, result=None)
+        if last is not None:
+            last = replace(last, result=None)
         with self._lock:
-            known, is_repeat = list(self._known), last in self._unanswered
+            known = list(self._known)
+            is_repeat = last in self._unanswered
             self._unanswered.add(last)
         result = append(self._store(), known)
         with self._lock:
@@ -93,8 +95,14 @@ class ReadSet:
         return not self.is_lost
 
     def _keeps_joined(self, *, joining: bool = False) -> bool:
-        """A missing step was rolled back, or is not committed yet, unless another server has taken over since."""
-        if (joining or self._joined) and (server := self._store().server_start()) != self._server:
+        """Return false if the store has lost steps that were written in the task's transactions, or other known links.
+
+        A missing step was rolled back, or is not committed yet, unless another server has taken over since.
+        """
+        if not (joining or self._joined):
+            return not self.is_lost
+        server = self._store().server_start()
+        if server != self._server:
             with self._lock:
                 joined = {link.name for link in self._joined}
             if joined and joined - {link.name for link in self._store().steps(self._job)}:

@@ -50,7 +50,7 @@ class Rehearsal:
         """A step with saved steps inside, which only a call of its function would reach."""
         state = self._journal.replay_state
         for scope, events in state.events.items():
-            step = split_name(scope)[0]
+            step, _tag = split_name(scope)
             is_outermost = scope != TOP and state.inside.get(scope, TOP) == TOP
             if events and is_outermost and scope not in state.errors and self._journal.value(step) is None:
                 return step
@@ -94,10 +94,12 @@ class Rehearsal:
         return await self._hold(call, f"came to the wait {call.step!r}, at which the rehearsal ends")
 
     def _went_on_after(self, stored: str) -> bool:
-        """A caught error after a wait shows that too, although it is no progress."""
+        """Like `Journal.went_on_after`, but a caught error after the wait counts too, although it is no progress."""
         state = self._journal.replay_state
-        if stored in state.unordered and (own := state.events[TOP].get(stored)) and own < max(state.events[TOP].values()):
-            return True
+        if stored in state.unordered:
+            position = state.events[TOP].get(stored)
+            if position and position < max(state.events[TOP].values()):
+                return True
         return self._journal.went_on_after(stored)
 
     async def _hold(self, call: Call, what: str) -> NoReturn:

@@ -65,7 +65,8 @@ class Replay:
         replay_state = self._journal.replay_state
         with self._run.lock:
             self._saw_other_flow |= call.flow is not self._run.attempt.thread_or_task
-            order, self._began_at = self._order(call.scope), self._run.seconds
+            order = self._order(call.scope)
+            self._began_at = self._run.seconds
             if call.outer is not None and replay_state.inside.get(call.ended) != call.scope and stored is None:
                 replay_state.inside[call.ended] = call.scope
                 self._journal.mark("", Mark(inside={call.ended: call.scope}))
@@ -172,7 +173,8 @@ class Replay:
                 return None
             self._mark_run(call)
             before = None if call.event else self._order(call.scope).append(call.ended)
-            call.event, call.is_placed = call.event or call.ended, True
+            call.event = call.event or call.ended
+            call.is_placed = True
             return self._journal.mark(call.step, Mark(call.tries, error, call.waits, before))
 
     def take_next_turn(self, call: Call) -> bool:
@@ -200,21 +202,27 @@ class Replay:
     def leave(self, call: Call, *, may_return: bool = False) -> None:
         """Give up a call's turn. With `may_return`, the next call of its step gets that."""
         with self._run.lock:
-            if (order := self._orders.get(call.scope)) is not None and call in order.looking:
+            order = self._orders.get(call.scope)
+            if order is not None and call in order.looking:
                 order.looking.remove(call)
                 order.wake()
             if (event := call.event) is not None:
-                order, call.event = self._order(call.scope), None
-                if event == order.head() and not may_return:
-                    order.hand_to(call.flow, replayed=not call.is_placed)
-                (order.withdraw if may_return else order.passed)(event)
+                order = self._order(call.scope)
+                call.event = None
+                if may_return:
+                    order.withdraw(event)
+                else:
+                    if event == order.head():
+                        order.hand_to(call.flow, replayed=not call.is_placed)
+                    order.passed(event)
 
     def check_skipped(self, scope: str, what: str) -> None:
         """Skip the next saved steps that the task has not called, or fail the job."""
         replay_state = self._journal.replay_state
         with self._run.lock:
             events = self._order(scope).skip()
-            names = [step for step in dict.fromkeys(split_name(each)[0] for each in events) if step not in replay_state.skipped]
+            steps = dict.fromkeys(step for step, _tag in map(split_name, events))
+            names = [step for step in steps if step not in replay_state.skipped]
             if not names or self._run.halt is not None or self._run.attempt.must_stop():
                 return
             if saved := replay_state.with_outcomes(names, scope):
@@ -231,7 +239,9 @@ class Replay:
 
     def _report(self, steps: list[str], what: str) -> None:
         more = f" and {len(steps) - _MAX_LISTED:,} more" if len(steps) > _MAX_LISTED else ""
-        listed = f"step{'s' * (len(steps) > 1)} {', '.join(map(repr, steps[:_MAX_LISTED]))}{more}"
+        noun = "steps" if len(steps) > 1 else "step"
+        names = ", ".join(map(repr, steps[:_MAX_LISTED]))
+        listed = f"{noun} {names}{more}"
         if not self._warned:
             self.depart(f"the task skipped the saved {listed} before it {what}", steps[0])
         self._warned = self.is_concurrent  # a lost order may skip at every step
@@ -245,15 +255,20 @@ class Replay:
         """Give a new value its turn. Its link records that, unless saved steps come after it."""
         if self._order(call.scope).is_replayed:
             self._order(call.scope).append(name)
-            call.event, call.is_placed = name, True
+            call.event = name
+            call.is_placed = True
         else:
             self.ended(call)
 
     def _mark_run(self, call: Call | None) -> None:
         """Queue the steps that have begun before this call ends, so that a replay holds its outcome until they have."""
-        replay_state, own = self._journal.replay_state, call and began(call.step, call.tries)
-        others, self._began = {event: before for event, before in self._began.items() if event != own or before}, {}
-        if others or replay_state.seconds is None or 2 * replay_state.seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
+        replay_state = self._journal.replay_state
+        own = None if call is None else began(call.step, call.tries)
+        others = {event: before for event, before in self._began.items() if event != own or before}
+        self._began = {}
+        seconds = replay_state.seconds
+        # `timeout` derives from the saved duration, which is saved again only when this run has outlasted that allowance.
+        if others or seconds is None or 2 * seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
             replay_state.seconds = max(replay_state.seconds or 0.0, self._began_at)
             self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=others))
 
@@ -286,10 +301,15 @@ class Replay:
                 order.remove(waiter)
 
     def _rank(self, call: Call) -> tuple[int, int]:
-        """Return when a wait was over. A gather has no time of its own, but made the job due unless something else did."""
+        """Return when a wait was over. A gather has no time of its own, but made the job due unless something else did.
+
+        The second number breaks ties: a deadline goes first, then a signal or message, then a gather.
+        """
         if call.over_at is not None:
             return call.over_at, 0
-        return (self._run.job.due, 2) if call.arrival is None else (call.arrival, 1)
+        if call.arrival is not None:
+            return call.arrival, 1
+        return self._run.job.due, 2
 
     def _pause(self, order: Order, waiter: Waiter, call: Call, what: str) -> float | None:
         """Like `Order.pause`. At the deadline, skip the steps that the task has not called."""

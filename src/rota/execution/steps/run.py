@@ -8,7 +8,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from contextvars import ContextVar
+from contextvars import Context, ContextVar
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, NoReturn, Protocol, TypeVar, cast
 
@@ -134,7 +134,7 @@ class Call:
     """Whether the wait suspends the job although a branch is busy outside steps."""
     needs_new_run: bool = False
     """Whether the step's next attempt is due, and only another run of the task can make it."""
-    is_forsaken: Callable[[], bool] = bool
+    is_forsaken: Callable[[], bool] = lambda: False
     """Returns whether the wait has lost a race, and nothing awaits the message that it would take."""
     arguments: StepArguments | None = None
     """Those for a step's function, with their digest from before that could change them."""
@@ -165,6 +165,14 @@ running_step: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
 """The call whose function is running here."""
 
 
+class StepFailure(NamedTuple):
+    """The error of a step that waits for its next attempt."""
+
+    failure: Failure
+    is_new: bool
+    """Whether this run has caused it."""
+
+
 class Rehearsed(NamedTuple):
     """What a rehearsal has in place of the store."""
 
@@ -182,6 +190,11 @@ def end_of_rehearsal() -> Suspend:
     return Suspend(0, "is only rehearsed")
 
 
+def _belongs_to_ended_step(context: Context) -> bool:
+    call = context.get(running_step)
+    return call is not None and call.is_over
+
+
 class Run:
     """Shared by the parts of `Steps`. Thread-safe."""
 
@@ -192,15 +205,15 @@ class Run:
         self.client = attempt.task.client
         self.job = attempt.job
         self.read_set = ReadSet(attempt.job.id, lambda: cast(JournalStore, attempt.task.client.workflow_store()))
-        self.activity = Activity(attempt, lambda context: (call := context.get(running_step)) is not None and call.is_over)
+        self.activity = Activity(attempt, _belongs_to_ended_step)
         self.lock = threading.RLock()
         """Guards the state of all parts. It is never held during I/O."""
         self.has_ended = False
         """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
         self.suspension: Suspend | None = None
-        self.retrying: dict[str, tuple[Failure, bool]] = {}
-        """The error of each step that waits for its next attempt, and whether this run has caused it."""
+        self.retrying: dict[str, StepFailure] = {}
+        """The steps that wait for their next attempt, by name."""
         self.watched: list[Watched] = []
         """The classes of replayed errors that an `except` clause may yet create."""
         self.wants_replay = False
@@ -237,7 +250,9 @@ class Run:
         """Return when a wait that began at this time must end, to leave time for suspending the job before it times out."""
         if (deadline := self.deadline) is None:
             return None
-        return deadline - min((deadline - since) / 2, max(1.0, (deadline - since) / 10))
+        left = deadline - since
+        reserve = max(1.0, left / 10)
+        return deadline - min(left / 2, reserve)
 
     def is_patient(self, since: float) -> bool:
         """Return whether the run still waits for a branch that has been busy outside steps since this time."""
@@ -261,15 +276,21 @@ class Run:
         woken = threading.Event()
         with self.activity.pausing(call.flow):
             while True:
-                pause_for, wake = (None, woken.set) if call.blocking else interruptible_sleep()
+                wake: Callable[[], object]
+                if call.blocking:
+                    pause_for, wake = None, woken.set
+                else:
+                    pause_for, wake = interruptible_sleep()
                 with self.lock:
                     woken.clear()
                     if (seconds := pause(wake)) is None:
                         return
                 if pause_for is None:
                     woken.wait(seconds)
+                elif seconds:
+                    await pause_for(seconds)
                 else:
-                    await (pause_for if seconds else sleep)(seconds)
+                    await sleep(seconds)  # only yields to the event loop
 
     def innermost_scope(self) -> ResourceScope:
         return selected_scope(self.attempt) or self.attempt.resources()
@@ -341,7 +362,8 @@ class Run:
         """
         if (new := next((each for each in self.watched if each.has_appeared()), None)) is None:
             return
-        self.watched, key = [], (self.job.id, new.module, new.name)
+        self.watched = []
+        key = (self.job.id, new.module, new.name)
         error: Any = Suspend(0, f"is replayed, now that the class {new.name} of a saved error exists", rolls_back=True)
         self.wants_replay = key not in _replayed_for
         if not self.wants_replay:

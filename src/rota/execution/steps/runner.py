@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, 
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from datetime import datetime
 from functools import partial
-from operator import itemgetter
+from operator import attrgetter
 from typing import Any, NoReturn, TypeVar
 
 from msgspec.structs import replace
@@ -82,6 +82,7 @@ class Steps:
         self._choices: Counter[str] = Counter()
         """By `any_label`, how often `wait_any` has returned."""
         self._numbers: Counter[str] = Counter()
+        """By step, how often this run has called its function."""
         self._has_waited = self._has_returned = False
         self._known: list[Link] = []
         """The read set at the beginning of the task's own transaction."""
@@ -96,7 +97,8 @@ class Steps:
         connection: object = None,
         options: StepOptions | None = None,
     ) -> Any:
-        codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=False)
+        codec = result_codec(self._run, name, function)
+        scope = self._run.client.step_scope(connection, is_async=False)
         with self._using(name, blocking=True) as call:
             inputs = StepInputs(function, args, kwargs)
             call.arguments = inputs.arguments
@@ -136,7 +138,8 @@ class Steps:
         connection: object = None,
         options: StepOptions | None = None,
     ) -> Any:
-        codec, scope = result_codec(self._run, name, function), self._run.client.step_scope(connection, is_async=True)
+        codec = result_codec(self._run, name, function)
+        scope = self._run.client.step_scope(connection, is_async=True)
         is_async = options is None or inspect.iscoroutinefunction(function)
         with self._using(name, blocking=False) as call, self._cancellable(call):
             inputs = StepInputs(function, args, kwargs)
@@ -215,7 +218,8 @@ class Steps:
         return await self._wait_any(names, timeout, suspend, blocking=False)
 
     async def _wait_any(self, names: Sequence[str], timeout: Timeout, suspend: bool, *, blocking: bool) -> str:
-        label = any_label(names := check_any_names(names))
+        names = check_any_names(names)
+        label = any_label(names)
         self._check_outside_steps("wait_any", "a replay would skip it and lose count of its calls")
         step = message_step(label, self._choices[label] + 1)
 
@@ -334,7 +338,8 @@ class Steps:
     def before_completion(self) -> None:
         """Make the checks of a task that has returned, while its transaction can still roll back. It blocks."""
         self._run.check_classes()
-        self._run.has_ended, call = True, Call("", None, blocking=True)
+        call = Call("", None, blocking=True)
+        self._run.has_ended = True
         run_to_end(self._branches.end(call, has_failed=False))
         if self._run.attempt.task.strict_steps:
             self._journal.load()
@@ -355,7 +360,8 @@ class Steps:
         Returns the continuation if the task has asked for one. It counts only if there is neither an error nor a failure.
         """
         run, call = self._run, Call("", None, blocking)
-        streams: tuple[tuple[tuple[str, int], ...], str | None] = (), None
+        stream_numbers: tuple[tuple[str, int], ...] = ()
+        stream_mark: str | None = None
         run.has_ended = True
         if not run.attempt.finishing:
             run.notice_new_classes()
@@ -368,14 +374,10 @@ class Steps:
                         await self._check_leftovers(call)
                         await self._check_return(call)
                     if self._continuations.args is not None:
-                        streams = await run.io(call, self.streams.continuation)
+                        stream_numbers, stream_mark = await run.io(call, self.streams.continuation)
                 elif self.enclosing.joined is not None:
                     await run.io(call, self.enclosing.check_committed)
-                forgets = error is not None and run.halt is None and self.errors.forget_uncaught(error)
-                self._losers.mark_cancelled()
-                is_due = self._journal.has_warning or self._journal.has_due
-                if forgets or is_due or (run.halt is not None and self._replay.is_concurrent):
-                    await run.io(call, self._journal.flush)
+                await self._write_last_entries(call, error)
         except Suspend as suspend:
             self._branches.suspend(call, suspend, at_end=True)
         except Halt:
@@ -389,13 +391,26 @@ class Steps:
                 await run.io(call, self._check_end)
             else:  # a pause would let the task's other coroutines go on after its error
                 run.attempt.build_on(run.read_set.links(), in_doubt=False)
-        return self._continuations.prepare(*streams)
+        return self._continuations.prepare(stream_numbers, stream_mark)
+
+    async def _write_last_entries(self, call: Call, error: BaseException | None) -> None:
+        """Queue the marks that end the run, and flush the journal if the next run or the job's page needs its entries."""
+        run = self._run
+        has_forgotten_errors = error is not None and run.halt is None and self.errors.forget_uncaught(error)
+        self._losers.mark_cancelled()
+        is_due = self._journal.has_warning or self._journal.has_due
+        if has_forgotten_errors or is_due or (run.halt is not None and self._replay.is_concurrent):
+            await run.io(call, self._journal.flush)
 
     def with_step_failure(self, outcome: Outcome) -> Outcome:
         """Let the store know if the job is suspended while a step waits for its next attempt."""
-        if not (isinstance(outcome, Snoozed) and (failures := list(self._run.retrying.values()))):
+        if not isinstance(outcome, Snoozed):
             return outcome
-        failure, is_new = max(reversed(failures), key=itemgetter(1))
+        failures = list(self._run.retrying.values())
+        if not failures:
+            return outcome
+        # Report the last failure of this run, or else the last of an earlier run.
+        failure, is_new = max(reversed(failures), key=attrgetter("is_new"))
         return replace(outcome, failure=failure, has_failed=is_new)
 
     def step_attempt(self) -> int | None:
@@ -413,7 +428,8 @@ class Steps:
         """Check that the outcome depends on no lost step. After an outage, the worker checks again before it writes that."""
         if self.rehearsal is not None:
             return
-        run, in_doubt = self._run, True
+        run = self._run
+        in_doubt = True
         with suppress(Halt, StoreError):
             run.check_read_set()
             in_doubt = False
@@ -421,7 +437,9 @@ class Steps:
             run.attempt.build_on(run.read_set.links(), in_doubt)
 
     async def _check_leftovers(self, call: Call) -> None:
-        run, self._has_returned = self._run, True
+        """Note that the task has returned, and warn of the steps and messages that it has left open."""
+        run = self._run
+        self._has_returned = True
         warn_of_open_steps(self._journal, self._branches.in_progress())
         if not call.blocking and self._journal.is_loaded:
             await sleep(0)  # a branch that was only just created comes to its step, which is refused with a warning
@@ -431,6 +449,7 @@ class Steps:
                 await run.io(call, partial(warn_of_taken, run, self._journal, waits))
 
     async def _check_return(self, call: Call) -> None:
+        """Report the saved steps that the task has skipped before it returned."""
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
             with suppress(Suspend, RotaError):  # an outage must not repeat a task that has none
                 await self._run.io(call, lambda: self._journal.load(patient=False))
@@ -454,10 +473,13 @@ class Steps:
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
         with run.lock:
-            due, call.tries = self.errors.note(call), self.errors.tries[call.step]
+            due = self.errors.note(call)
+            call.tries = self.errors.tries[call.step]
             self._replay.arrive(call, stored())
             journal.reached(call.step)
-            call.has_arrived, call.is_locked, error = True, locked, self.errors.stored(call)
+            error = self.errors.stored(call)
+            call.has_arrived = True
+            call.is_locked = locked
         if (due or call.outer is not None) and not locked and journal.unwritten():
             await run.io(call, journal.flush)
         return error
@@ -465,7 +487,7 @@ class Steps:
     async def _begin_step(self, call: Call, scope: StepScope) -> StoredError | tuple[str, str] | None:
         """Return a step's saved error or value when it is its turn, or `None` when its function may be called."""
         locked = scope.locks_store() if call.blocking else await scope.alocks_store()
-        error = await self._arrive(call, lambda: (self._journal.value(call.step) or (None,))[0], locked=locked)
+        error = await self._arrive(call, lambda: self._name_of_saved_value(call.step), locked=locked)
         if error is not None and error.error.cancelled:
             self._arguments.check(call, error)
             await self._await_cancellation(call, error.error.seconds)
@@ -480,6 +502,12 @@ class Steps:
         await self._begin_new_step(call, scope, locked=locked)
         return None
 
+    def _name_of_saved_value(self, step: str) -> str | None:
+        if (saved := self._journal.value(step)) is None:
+            return None
+        stored, _text = saved
+        return stored
+
     async def _begin_new_step(self, call: Call, scope: StepScope, *, locked: bool) -> None:
         """Return when the function of a step that has no saved outcome may be called."""
         self._run.check_classes()
@@ -492,7 +520,10 @@ class Steps:
         if self._journal.has_warning and not locked:
             await self._run.io(call, self._journal.flush)
         self._check_may_begin(call)
-        scope.check() if call.blocking else await scope.acheck()
+        if call.blocking:
+            scope.check()
+        else:
+            await scope.acheck()
 
     async def _begin_attempt(
         self, call: Call, scope: StepScope, attempts: StepAttempts
@@ -522,7 +553,10 @@ class Steps:
         """Return the value of a step whose transaction has committed. If the store is elsewhere, save the step now."""
         with self._calling(call):
             if not is_saved:
-                new.save() if call.blocking else await new.asave()
+                if call.blocking:
+                    new.save()
+                else:
+                    await new.asave()
             elif self._replay.ended(call) is not None:
                 await self._run.io(call, self._journal.flush)
         await self._replay.turn(call)
@@ -545,12 +579,15 @@ class Steps:
 
     async def _await_cancellation(self, call: Call, seconds: float = 0.0) -> None:
         """Replay a call that the task cancelled: wait until it does so again. Return if that does not come."""
-        left, since = self._replay.timeout + seconds, monotonic()
+        left = self._replay.timeout + seconds
+        since = monotonic()
         with self._run.activity.pausing(call.flow):
             while not (call.blocking or self._run.attempt.must_stop()) and (left > 0 or self._run.expects_call(since)):
                 began = monotonic()
                 await sleep(0.25)
-                left -= (monotonic() - began) * self._replay.is_next(call)
+                slept = monotonic() - began
+                if self._replay.is_next(call):  # the time behind earlier events does not count
+                    left -= slept
 
     def _replayed(self, call: Call, codec: Signature, saved: StoredError | tuple[str, str]) -> Any:
         if isinstance(saved, StoredError):
@@ -563,14 +600,15 @@ class Steps:
 
     async def _save(self, call: Call, scope: StepScope, resources: StepResources, codec: Signature, value: object) -> Any:
         new = NewStep(self._run, self._journal, self._replay, call, codec, value)
-        if (
-            self.streams.is_open
-            and scope.in_block
-            and not (scope.locks_store() if call.blocking else await scope.alocks_store())
-        ):
-            await self._run.io(call, self.streams.flush)
+        if self.streams.is_open and scope.in_block:
+            locked = scope.locks_store() if call.blocking else await scope.alocks_store()
+            if not locked:
+                await self._run.io(call, self.streams.flush)
         with self._calling(call):
-            scope.save(new) if call.blocking else await scope.asave(new)
+            if call.blocking:
+                scope.save(new)
+            else:
+                await scope.asave(new)
         resources.after_save()
         await self._replay.turn(call)
         return new.value
@@ -589,11 +627,14 @@ class Steps:
         run, replay = self._run, self._replay
         await self._losers.make_way(check_name("step", name), blocking=blocking)
         with self._using(name, blocking=blocking, waits=True) as call:
-            call.stored, call.suspends = stored, check_flag("suspend", suspend)
+            call.suspends = check_flag("suspend", suspend)
+            call.stored = stored
             self._losers.enter(call)
             self._branches.check_may_wait(call, is_new=stored not in self._journal.saved)
             self._replayed_in_block.clear()
-            races = stored != name and not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
+            is_for_signal = stored != name  # a sleep or a gather is stored under the step's own name
+            in_other_asyncio_task = not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
+            races = is_for_signal and in_other_asyncio_task
             saved_turn = replay.turn if races else self._saved_turn  # the loser of a race of signals may be received again
             error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
             if call.event is not None and replay.is_superseded(call):  # the outcome is that of a later call
@@ -603,11 +644,7 @@ class Steps:
                 await saved_turn(call)
                 self._raise_again(call, error)
             if stored not in self._journal.saved:
-                run.check_classes()
-                await replay.before_new(call)
-                if call.outer is None:
-                    self._replay_if_asked()
-                await self.enclosing.before_new_wait(call)
+                await self._begin_new_wait(call)
             in_thread = in_new_thread if runs_task_code else partial(run.io, call)
             try:
                 value = await self._look(call, stored, lambda: in_thread(lambda: look(call)))
@@ -629,12 +666,21 @@ class Steps:
                 self._losers.warn_if_forsaken(call)
             return value
 
+    async def _begin_new_wait(self, call: Call) -> None:
+        """Return when a wait that no earlier run has begun may be saved."""
+        self._run.check_classes()
+        await self._replay.before_new(call)
+        if call.outer is None:
+            self._replay_if_asked()
+        await self.enclosing.before_new_wait(call)
+
     async def _look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
         """Return the outcome of a wait, which stays pending while other branches run."""
         if self.rehearsal is not None:
             return await self.rehearsal.look(call, stored, look)
         while True:
-            last_arrival, suspend = self._branches.last_arrival, None
+            last_arrival = self._branches.last_arrival
+            suspend = None
             try:
                 value = await look()
             except Ready:
@@ -646,7 +692,7 @@ class Steps:
             else:
                 self._branches.note_arrival(call.arrival)
                 return value
-            if suspend is None:
+            if suspend is None:  # the wait is over, and must win its race before it stores its outcome
                 self._branches.note_arrival(call.arrival)
                 await self._branches.win(call)
                 # A step that ended while the message is being taken would win the race, and the task would never get that.
@@ -671,7 +717,8 @@ class Steps:
     @contextmanager
     def _reserving(self, name: str, *, blocking: bool, waits: bool) -> Iterator[Call]:
         """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
-        call, run = Call(check_name("step", name), running_step.get(), blocking, waits), self._run
+        run = self._run
+        call = Call(check_name("step", name), running_step.get(), blocking, waits)
         if call.outer is not None and call.outer.has_attempts:
             run.abandon(
                 f"{name!r} was called inside the step {call.outer.step!r}, which has retries and so can contain no step or "
@@ -679,7 +726,8 @@ class Steps:
             )
         if call.outer is not None:
             call.outer.has_inner = True
-        check_outside_transaction(run, around := run.innermost_scope(), name)
+        around = run.innermost_scope()
+        check_outside_transaction(run, around, name)
         around.warn_if_undeclared("a step")
         with run.lock:
             if name in self._used:
@@ -699,9 +747,10 @@ class Steps:
                 self._branches.suspend(call, error)
             if isinstance(error, Suspend | Halt):
                 self._branches.propagate(call, error)
-            outer = call.outer
-            while outer is not None and isinstance(error, Suspend | Halt):
-                outer.halted, outer = True, outer.outer
+                outer = call.outer
+                while outer is not None:
+                    outer.halted = True
+                    outer = outer.outer
             self._replay.leave(call, may_return=waits and cancelled)
             raise
         finally:
@@ -750,7 +799,7 @@ class Steps:
             raise
 
     def _free_block(self) -> None:
-        """A step has raised, so the task may repeat its transaction."""
+        """Free the names of the steps that were replayed in a transaction. A step has raised, so the task may repeat it."""
         with self._run.lock:
             self._used -= self._replayed_in_block
             self._replayed_in_block = set()
@@ -761,10 +810,12 @@ class Steps:
             self._branches.refuse(call, halt)
         if self._has_returned and call.outer is None:
             raise Halt(f"job {self._run.job.id} has returned, so the step {call.step!r} cannot begin")
-        if not (self._run.attempt.stops_for_good and any(map(is_cancellation, causes(sys.exception())))):
+        is_cleaning_up = self._run.attempt.stops_for_good and any(map(is_cancellation, causes(sys.exception())))
+        if not is_cleaning_up:
             self._run.check_not_stopped()
 
     def _replay_if_asked(self) -> None:
+        """Under `replay_after_each_step`, end the run if it has saved a new step and no other is running."""
         if self._replays_always and self._journal.has_progressed and not self._replay.is_running and self.halt is None:
             self._journal.flush()
             raise Suspend(0, "is replayed after a step")

@@ -90,7 +90,10 @@ class Streams:
         writer = self._writer or self.open()
         if writer.refused:
             run.lose()
-        writer.add(name, text, *((None, 0) if call is None else (call.step, call.number)))
+        if call is None:
+            writer.add(name, text, step=None, call=0)
+        else:
+            writer.add(name, text, step=call.step, call=call.number)
 
     def unwritten(self) -> list[Link]:
         return [] if self._writer is None else self._writer.unwritten()
@@ -145,7 +148,8 @@ class StreamWriter:
                     f"the stream {name!r} cannot take this item: the streams of job {self._job.id} would exceed "
                     f"{self._limit:,} bytes; emit less, or fewer and larger items, or raise max_payload"
                 )
-            self._total, self._numbers[stream] = total, self._numbers.get(stream, 0) + 1
+            self._total = total
+            self._numbers[stream] = self._numbers.get(stream, 0) + 1
             item = msgspec.json.encode(StoredItem(self._job.claim, step, total, msgspec.Raw(value), call)).decode()
             self._buffer.append(Link(self._job.id, stream, self._numbers[stream], outcome=State.SUCCEEDED, result=item))
             if not self._has_thread:
@@ -161,7 +165,8 @@ class StreamWriter:
         while self._written < end and not self.refused:
             with self._writing:
                 batch = self._buffer[:_MAX_BATCH]
-                self.refused = self.refused or (bool(batch) and not self._write(batch))
+                if batch and not self.refused:
+                    self.refused = not self._write(batch)
                 with self._changed:
                     del self._buffer[: len(batch)]
                     self._written += len(batch)

@@ -41,7 +41,9 @@ class StepTransaction:
         self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
 
     def commit_with(self, step: NewStep) -> None:
-        self.step, self.scope.record = step, self
+        """Have the open transaction save this step before it commits."""
+        self.step = step
+        self.scope.record = self
         self._is_on_sqlite = self.scope.transaction is not None and self.scope.transaction.locks_store
 
     async def before_commit(self, *, blocking: bool, joins: bool) -> None:
@@ -73,7 +75,8 @@ class StepTransaction:
             job, why = self._run.job, kind_and_message(error)
             log.error("job %s (%s): the step %r has committed, and stays saved: %s", job.id, job.task, self._call.step, why)
             return True
-        if not (self._is_on_sqlite or (postgres_state(error) or "").startswith(_REFUSED_COMMITS)):
+        is_rolled_back = self._is_on_sqlite or (postgres_state(error) or "").startswith(_REFUSED_COMMITS)
+        if not is_rolled_back:
             self._run.fail(error)  # the server may yet finish the commit
         return False
 

@@ -26,11 +26,14 @@ def _links(store: WorkflowStore, job: str) -> Iterator[Link]:
         yield from page
         if len(page) < _PAGE:
             return
-        after = page[-1].name, page[-1].n if _is_sent(page[-1]) else MAX_INT32  # skip the rest of a stream or a gather
+        last = page[-1]
+        number = last.n if _is_sent(last) else MAX_INT32  # skip the rest of a stream or a gather
+        after = last.name, number
 
 
 def _is_sent(link: Link) -> bool:
-    return split_name(link.name)[1] in (SIGNAL, INBOX)
+    _name, tag = split_name(link.name)
+    return tag in (SIGNAL, INBOX)
 
 
 class Unread:
@@ -43,12 +46,20 @@ class Unread:
         """By name."""
 
     def check(self, sent: Sequence[Link], saved: Container[str]) -> Finding | None:
-        """Return what speaks against the input of `sent_to`. The replay itself checks that of the `saved` waits."""
-        filled, doubt = {link.name for link in sent}, None
-        for link in (each for each in sent if each.name not in saved):
+        """Return a finding if a link from `sent_to` may not fit its type. The replay checks the links of `saved` waits."""
+        filled = {link.name for link in sent}
+        doubt = None
+        for link in sent:
+            if link.name in saved:
+                continue
             name, tag = split_name(link.name)
-            what = f"the {'message' if tag == INBOX else 'signal'} {name!r}"
-            if (asked := (self.messages if tag == INBOX else self.signals).get(name)) is None:
+            if tag == INBOX:
+                what = f"the message {name!r}"
+                asked = self.messages.get(name)
+            else:
+                what = f"the signal {name!r}"
+                asked = self.signals.get(name)
+            if asked is None:
                 doubt = doubt or f"it has not read {what} yet, and the rehearsal ends before the task asks for its type"
                 continue
             kind, wait = asked

@@ -34,7 +34,8 @@ _MAX_CODECS = 16
 
 def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
     """Return the codec for a step's value. It is checked before the function runs."""
-    if type(function.__func__ if type(function) is MethodType else function) is not FunctionType:
+    unbound = function.__func__ if type(function) is MethodType else function
+    if type(unbound) is not FunctionType:
         return _new_codec(run, name, function)  # it may be unhashable, or equal to one with another annotation
     if (codec := run.codecs.get(function)) is None:
         if len(run.codecs) >= _MAX_CODECS:
@@ -86,8 +87,14 @@ class NewStep:
 
     @property
     def links(self) -> list[tuple[str, str]]:
-        errors = [(name, text) for name, text in self._journal.unwritten() if split_name(name)[1] == ERROR]
-        return [*(errors if self._call.is_locked else ()), (self._name, self._text)]
+        errors = []
+        for name, text in self._journal.unwritten():
+            _step, tag = split_name(name)
+            if tag == ERROR:
+                errors.append((name, text))
+        if self._call.is_locked:  # the journal cannot write the queued errors, so they are saved with the step
+            return [*errors, self.entry]
+        return [self.entry]
 
     @property
     def entry(self) -> tuple[str, str]:
@@ -95,7 +102,8 @@ class NewStep:
 
     def find_committed(self, known: list[Link]) -> bool:
         """Return whether the step's own transaction has saved it, after it found the `known` links. It blocks."""
-        run, found = self._run, False
+        run = self._run
+        found = False
         link = run.read_set.step(self._name)
 
         def read() -> bool:
@@ -148,7 +156,8 @@ def _encode(run: Run, name: str, codec: Signature, value: object) -> tuple[str, 
         try:
             text = codec.encode_result(value)
         except ArgumentsError:
-            if not (tag := next((tag for tag, kind in TYPES.items() if unfaked(type(value)) is kind), "")):
+            tag = next((each for each, kind in TYPES.items() if unfaked(type(value)) is kind), "")
+            if not tag:
                 raise
             text = encode_json(value).decode()
         check_size(text.encode(), run.client.max_payload, "its value")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
-from typing import Any, NoReturn, cast
+from typing import Any, NamedTuple, NoReturn, cast
 
 import msgspec
 
@@ -51,6 +51,14 @@ class Ready(Exception):
     """A wait is over, but may not store its outcome before it has won its race."""
 
 
+class _Choice(NamedTuple):
+    """What a `wait_any` has returned."""
+
+    name: str
+    wait: str
+    """The stored name of that `wait_any`."""
+
+
 class Waits:
     """The sleeps and signals of a run."""
 
@@ -59,13 +67,14 @@ class Waits:
         self._journal = journal
         self._replay = replay
         self._spins: Counter[str] = Counter()
-        self._chosen: tuple[str, str] | None = None
-        """The name that `wait_any` has last returned, and the stored name of that wait."""
+        """By step, how many waits in a row have ended at once. The key "" counts those of `wait_any`."""
+        self._chosen: _Choice | None = None
         self.unreceived: str | None = None
-        """That name, until the task calls `receive_next` for it."""
+        """The name that `wait_any` has last returned, until the task calls `receive_next` for it."""
 
     def sleep(self, call: Call, until: Duration | datetime) -> None:
-        now, until = self._run.now(), time_or_duration(until, "until")
+        now = self._run.now()
+        until = time_or_duration(until, "until")
         wake = to_timestamp(until, "until") if isinstance(until, datetime) else now + to_delay(until, "until")
         if call.step in self._journal.saved:
             wake = self.renewed(call, self._journal.fields(call.step, "until", "sleep")["until"], wake)
@@ -78,14 +87,19 @@ class Waits:
 
     def receive(self, call: Call, kind: object, timeout: Timeout, message: str | None = None) -> Any:
         """Return the value of the signal, or of the next message with the name `message`, or raise `SignalTimeout`."""
-        run, name, stored = self._run, call.step, wait_name(call.step, call.tries)
+        run, name = self._run, call.step
+        stored = wait_name(name, call.tries)
         noun = "signal" if message is None else "message"
         if message == self.unreceived:
             self.unreceived = None
         what = f"the {noun} {name!r}"
-        decode, deadline, store = self._decoder(what, kind), self.deadline(timeout), run.signal_store()
-        if run.client.app.eager and deadline == NEVER and not (message is not None and self._first_message(store, message)):
-            raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
+        decode = self._decoder(what, kind)
+        deadline = self.deadline(timeout)
+        store = run.signal_store()
+        if run.client.app.eager and deadline == NEVER:
+            has_message = message is not None and self._first_message(store, message)
+            if not has_message:
+                raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
         if call.tries and stored not in self._journal.saved:
             self._check_may_wait_again(call, deadline)
         with suspended_if_unavailable():
@@ -110,7 +124,8 @@ class Waits:
         self._journal.note_read(stored, [signal])
         if signal.result is None:
             self._raise_timeout(call, deadline, f"{what} did not come in time")
-        call.over_at, call.arrival = None, signal.arrival
+        call.over_at = None
+        call.arrival = signal.arrival
         try:
             return decode(signal.result)
         except ArgumentsError as error:
@@ -126,8 +141,11 @@ class Waits:
 
         `sources` has the names that count, by the stored names under which their next signal or message may lie.
         """
-        run, stored, what = self._run, call.stored, " or ".join(map(repr, names))
-        deadline, store, is_new = self.deadline(timeout), run.signal_store(), stored not in self._journal.saved
+        run, stored = self._run, call.stored
+        what = " or ".join(map(repr, names))
+        deadline = self.deadline(timeout)
+        store = run.signal_store()
+        is_new = stored not in self._journal.saved
         if not run.client.app.eager:
             extended(run.client.app.store, needs="first_links")
         if call.tries and is_new:
@@ -135,7 +153,9 @@ class Waits:
         with suspended_if_unavailable():
             decision = None if is_new else read_signal(store, run.job.id, stored)
             is_ranked = decision is None or (call.event is None and self._replay.is_concurrent)
-            first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources))) if is_ranked else None
+            first = None
+            if is_ranked:  # the earliest arrival decides the outcome, or else the rank of this wait in a race
+                first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources)))
             arrival = 0 if first is None else first.arrival or 0
             if run.client.app.eager and deadline == NEVER and first is None:
                 raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
@@ -162,13 +182,15 @@ class Waits:
         self._journal.note_read(stored, [decision])
         if decision.result is None:
             self._raise_timeout(call, deadline, f"no signal or message {what} came in time")
-        call.over_at, call.arrival = None, None if first is None else first.arrival
-        self._chosen = msgspec.json.decode(decision.result, type=str), stored
-        self.unreceived = self._chosen[0]
+        call.over_at = None
+        call.arrival = None if first is None else first.arrival
+        self._chosen = _Choice(msgspec.json.decode(decision.result, type=str), stored)
+        self.unreceived = self._chosen.name
         return self.unreceived
 
     def deadline(self, timeout: Timeout) -> Micros:
-        if isinstance(timeout := time_or_duration(timeout, "timeout"), datetime):
+        timeout = time_or_duration(timeout, "timeout")
+        if isinstance(timeout, datetime):
             return min(to_timestamp(timeout, "timeout"), NEVER)
         return NEVER if timeout is None else self._run.now() + to_delay(timeout, "timeout")
 
@@ -196,7 +218,8 @@ class Waits:
 
     def returned_around(self, step: str, tries: int) -> str | None:
         """Return the step inside which this wait was called, if that has returned."""
-        outer = split_name(self._journal.replay_state.inside.get(ended(step, tries), ""))[0]
+        scope = self._journal.replay_state.inside.get(ended(step, tries), "")
+        outer, _tag = split_name(scope)
         return outer if outer and self._journal.value(outer) else None
 
     def listen_until(self, deadline: Micros, reason: str) -> None:
@@ -208,7 +231,9 @@ class Waits:
             raise Suspend(max(left, MIN_SLEEP), reason, listens=True)
 
     def _check_may_wait_again(self, call: Call, deadline: Micros) -> None:
-        run, journal, name, previous = self._run, self._journal, call.step, wait_name(call.step, call.tries - 1)
+        """Fail the job if a wait that has timed out cannot be repeated, or times out at once in an endless loop."""
+        run, journal, name = self._run, self._journal, call.step
+        previous = wait_name(name, call.tries - 1)
         if previous not in journal.saved:
             advice = f"give each step its own name, or {retry_from(name)}"
             run.abandon(mismatch(f"the saved error of {name!r} belongs to no wait", advice))
@@ -225,20 +250,26 @@ class Waits:
 
     def _check_progress(self, first: Link | None) -> None:
         """Fail a job that calls `wait_any` in a loop and never receives what that has found."""
-        repeats = first is not None and self._chosen is not None and self._journal.last_progress() == self._chosen[1]
+        repeats = first is not None and self._chosen is not None and self._journal.last_progress() == self._chosen.wait
         self._spins[""] = self._spins[""] + 1 if repeats else 0
         if self._chosen is not None and self._spins[""] >= MAX_SPINS:
             self._run.abandon(
-                f"wait_any returned {self._chosen[0]!r} {MAX_SPINS:,} times in a row, because it takes nothing: call receive "
+                f"wait_any returned {self._chosen.name!r} {MAX_SPINS:,} times in a row, because it takes nothing: call receive "
                 "or receive_next for the name that it returns"
             )
 
     def _check_chosen_kind(self, call: Call, message: str | None) -> None:
         """Warn if the task is about to wait for a message although `wait_any` has found a signal, or the other way round."""
-        if self._chosen is None or self._chosen[0] != (name := message or call.step) or call.stored in self._journal.saved:
+        name = message or call.step
+        if self._chosen is None or self._chosen.name != name or call.stored in self._journal.saved:
             return
-        found, asked, other = ("signal", "message", wait_name(name)) if message else ("message", "signal", inbox_name(name))
-        if self._journal.last_progress() == self._chosen[1] and self._run.signal_store().links(self._run.job.id, 1, other):
+        if message:
+            found, asked = "signal", "message"
+            other = wait_name(name)
+        else:
+            found, asked = "message", "signal"
+            other = inbox_name(name)
+        if self._journal.last_progress() == self._chosen.wait and self._run.signal_store().links(self._run.job.id, 1, other):
             self._journal.warn(
                 f"wait_any found the {found} {name!r}, but the task now waits for a {asked} of that name: receive reads "
                 "what signal sends, and receive_next what post sends"
@@ -246,19 +277,24 @@ class Waits:
 
     def _deciding_wait(self, stored: str, name: str) -> list[str]:
         """Return the `wait_any` that led straight to this wait, if any. It must decide anew once the value is dropped."""
-        if self._chosen is None or self._chosen[0] != name or self._replay.is_concurrent:
+        if self._chosen is None or self._chosen.name != name or self._replay.is_concurrent:
             return []
-        return [self._chosen[1]] if self._journal.last_progress(before=stored) == self._chosen[1] else []
+        return [self._chosen.wait] if self._journal.last_progress(before=stored) == self._chosen.wait else []
 
     def _settle(self, call: Call, *, over_at: Micros | None = None, arrival: Micros | None = None) -> None:
+        """Note when the wait was over. Raises `Ready` if it must win its race before it stores its outcome."""
         call.over_at, call.arrival = over_at, arrival
         if not call.may_settle:
             raise Ready
 
     def _raise_timeout(self, call: Call, deadline: Micros, message: str) -> NoReturn:
         is_inherited = call.cancellations and call.over_at is None and deadline > self._run.now()
-        call.over_at, call.arrival = min(deadline, self._run.now()) if is_inherited else deadline, None
-        raise InheritedTimeout(f"a cancelled wait for {call.step!r} timed out") if is_inherited else SignalTimeout(message)
+        call.arrival = None
+        if is_inherited:
+            call.over_at = min(deadline, self._run.now())
+            raise InheritedTimeout(f"a cancelled wait for {call.step!r} timed out")
+        call.over_at = deadline
+        raise SignalTimeout(message)
 
     def _renew(self, call: Call, deadline: Micros) -> None:
         with self._run.lock:
@@ -297,9 +333,12 @@ class Waits:
 
     def _expect(self, name: str, kind: object) -> None:
         """Save the signal's type for those who send it, unless that is saved already."""
-        text, latest, number = describe_type(kind) or "null", "null", 0
+        text = describe_type(kind) or "null"
+        latest = "null"
+        number = 0
         while (saved := self._journal.saved.get(stored_name(name, EXPECTS, number))) is not None:
-            latest, number = saved, number + 1
+            latest = saved
+            number += 1
         if text != latest:
             self._run.check_not_stopped()
             self._journal.add(stored_name(name, EXPECTS, number), text)
@@ -309,8 +348,10 @@ class Waits:
         """Store the name that `wait_any` has found, or else a timeout, unless the wait has an outcome by now."""
         self._run.check_not_rehearsed()
         self._run.check_not_stopped()
-        outcome, result = (State.CANCELLED, None) if name is None else (State.SUCCEEDED, msgspec.json.encode(name).decode())
-        link = Link(self._run.job.id, call.stored, 1, outcome=outcome, result=result)
+        if name is None:
+            link = Link(self._run.job.id, call.stored, 1, outcome=State.CANCELLED, result=None)
+        else:
+            link = Link(self._run.job.id, call.stored, 1, outcome=State.SUCCEEDED, result=msgspec.json.encode(name).decode())
         try:
             held = self._run.read_set.write(
                 None, lambda store, known: store.append_links(*self._run.claim, [*known, *because], [link], True)
@@ -330,6 +371,6 @@ def _fits(decode: Callable[[str], Any], message: Link) -> bool:
 
 
 def _earliest(links: Iterable[Link]) -> Link | None:
-    """A link without an arrival was sent by an earlier release."""
+    """Return the signal or message that came first. A link without an arrival was sent by an earlier release."""
     sent = (link for link in links if link.outcome is State.SUCCEEDED)
     return min(sent, key=lambda link: (link.arrival or 0, link.name), default=None)
