@@ -17,11 +17,17 @@ _COMMANDS_BY_ARITY = (
     "hdel hexists hget hmget hscan mset publish rpush sadd set setnx sismember srem sscan zrank zrem zscan zscore",
     "hincrby hset lrange zadd zcount zrange zrangebylex zrangebyscore zremrangebyrank zrevrange zrevrangebylex zunionstore",
 )
-"""Commands grouped by the number of arguments after the key or channel. The server checks arity before permissions."""
+"""Commands that take zero, one and two arguments after the key or channel.
+
+A probe needs the right number of arguments, because the server checks that number before it checks permissions.
+"""
 
 
 def check(client: Client) -> None:
-    """Raise `StoreError` listing the denied commands. They are queued in a transaction that is never executed."""
+    """Raise `StoreError` listing the denied commands.
+
+    Each command is queued in a transaction that is never executed. The server checks permissions when it queues a command.
+    """
     key = client.key("ring")
     probes = {}
     for arity, names in enumerate(_COMMANDS_BY_ARITY):

@@ -21,7 +21,7 @@ from rota.stores.redis.script_loader import command, load_command, script
 _OFFER_REFRESH = 4.0
 """Seconds after which an idle worker renews its offer at its next wake-up. The offer of a hung worker expires."""
 _SUBSCRIBE_DELAY = 1.0
-"""Seconds between tries of a subscription that a full server has refused."""
+"""Seconds between tries to subscribe, after a server at its memory limit has refused a subscription."""
 
 _KEEP_OFFER, _WITHDRAW_OFFER = True, False
 """What `finish_and_claim.lua` takes in place of a new offer."""
@@ -46,8 +46,9 @@ class Offer(Struct, frozen=True):
     queues: list[str]
     skip_paused: bool
     limited: tuple[str, ...] | None
-    """The tasks whose jobs must not be delivered, because they have limits."""
+    """The tasks that have limits. Their jobs must not be delivered, unless the task is in `deliverable`."""
     deliverable: Mapping[str, tuple[str, int]]
+    """By task, the name and size of its only limit; see `PlainOnly.deliverable`."""
 
     @classmethod
     def of(cls, ask: ClaimRequest) -> Offer:
@@ -85,6 +86,7 @@ class RedisChannel:
     Some versions of Redis refuse subscriptions at their memory limit. The worker then polls and makes no offer.
     """
 
+    # `WorkerChannel` and `ChannelFeatures` describe these attributes.
     ahead = 2
     ample = False
     hands_over = claims_plain = delivers = True
@@ -93,6 +95,7 @@ class RedisChannel:
         self._client = client
         self._pending: deque[PendingRequest] = deque()
         self._gets_broadcasts = False
+        """Whether the subscriber is subscribed to "ring", the channel that wakes all idle workers."""
         self._subscribe_at = 0.0
         """The earliest time to subscribe again after a refusal."""
         self._subscribed_worker: str | None = None
@@ -104,6 +107,7 @@ class RedisChannel:
         self._notified = False
         """Whether a broadcast has been read and not yet reported."""
         self._requests = client.connections.connect()
+        # A placeholder, so that `close` works if the second connection cannot be opened.
         self._subscriber = self._requests
         try:
             self._subscriber = client.connections.connect()
@@ -126,7 +130,11 @@ class RedisChannel:
         self._offered = None
 
     def post_idle(self, ends: Sequence[Completion], when_rung: ClaimRequest) -> None:
-        """Send the outcomes of a worker that will then wait with this claim, and make or keep its offer."""
+        """Send the outcomes of a worker that is about to go idle, and make or keep its offer.
+
+        `when_rung` is the claim that the worker will send when it is notified. No offer is made if the worker's private channel
+        is not subscribed to, or if a delivered job is already waiting.
+        """
         offer = Offer.of(when_rung)
         if self._subscribed_worker != offer.worker or self._delivered:
             self.post(offer.worker, ends)
@@ -153,6 +161,11 @@ class RedisChannel:
         return self._with_delivered(request.worker, finish_result(request.ends, reply))
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
+        """Wait for a notification, a reply or `bell`. Return whether a broadcast arrived, or a job for a claiming worker.
+
+        `when_rung` is the claim to send after a broadcast. While the worker waits with such a claim, it offers to run the next
+        job.
+        """
         with self._client.connections.errors:
             if not self._gets_broadcasts:
                 timeout = min(timeout, self._retry_broadcasts())
@@ -171,6 +184,7 @@ class RedisChannel:
         if when_rung is not None and notified:
             self.post(when_rung.worker, [], when_rung)
         elif when_rung is not None and self._delivered:
+            # Nothing is sent. The request without a payload makes `answered` return the delivered jobs.
             self._pending.append(PendingRequest(when_rung.worker, (), None))
         return notified or (when_rung is not None and bool(self._delivered))
 
@@ -208,9 +222,10 @@ class RedisChannel:
         return max(0.0, self._subscribe_at - monotonic())
 
     def _subscribe(self, channel: str) -> bool:
-        """Subscribe to a channel, or return false if the server is too full for that.
+        """Subscribe to a channel, and return `False` if the server refuses because it is at its memory limit.
 
-        This waits for the reply, so that no job goes only to a replaced connection.
+        This waits for the server's confirmation. Otherwise a job could be delivered only to an earlier connection that this one
+        has replaced.
         """
         self._subscriber.send(command(self._client.subscribe, self._client.key(channel)))
         try:
@@ -247,6 +262,7 @@ class RedisChannel:
         if kind == b"sunsubscribe":
             raise self._client.subscription_ended()
         if kind in MESSAGES:
+            # An empty message is a broadcast. Any other is a delivered job, on a channel whose name ends with the worker's id.
             if not isinstance(message, bytes) or not message:
                 self._notified = True
             else:
@@ -279,6 +295,7 @@ def finish_arguments(
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     successes, other_ends = records.encode_completions(ends)
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
+        # The request claims nothing, so only this form can make or keep an offer.
         queues: Sequence[str] = ()
         limit, skip_paused = 0, False
         max_bytes = handover = skip_tasks = None

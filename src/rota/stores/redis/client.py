@@ -35,7 +35,7 @@ class Client:
         self.subscribe = b"SSUBSCRIBE" if sharded else b"SUBSCRIBE"
         self.unsubscribe = b"SUNSUBSCRIBE" if sharded else b"UNSUBSCRIBE"
         self._mode = bulk_strings(b"sharded") if sharded else b""
-        """The encoded last argument of every script, if it has one."""
+        """The encoded `ARGV[3]`, which makes scripts publish on sharded channels. It is empty except on a cluster."""
         self._call_prefixes: dict[str, bytes] = {}
         """The encoded start of the EVALSHA command, by script name."""
 
@@ -56,7 +56,9 @@ class Client:
                 except redis.exceptions.NoScriptError:  # a new server, or its script cache was flushed
                     connection.request(load_command(script(name)))
                     return connection.request(payload)
-            except redis.ResponseError as error:  # Valkey 9.1 leaves out the digest, by which `translate` finds the command
+            # Valkey 9.1 leaves the script's digest out of its errors. Put it back, because `translate` needs it to find the
+            # command that failed.
+            except redis.ResponseError as error:
                 error.args = (str(error).replace("script: on @", f"script: {script(name).digest.decode()}, on @"),)
                 raise
 
@@ -74,6 +76,7 @@ class Client:
         if call_prefix is None:
             call_prefix = self._call_prefixes[name] = evalsha_prefix(script(name), self.base, 3 if self._mode else 2)
         encoded = _encode((now, *values))
+        # After the prefix come `ARGV[1]` and `ARGV[2]`, each as a bulk string: "$", the length, and the bytes.
         return b"%b$%d\r\n%b\r\n$%d\r\n%b\r\n%b" % (call_prefix, len(encoded), encoded, len(packed), packed, self._mode)
 
     def subscription_ended(self) -> StoreUnavailable:

@@ -18,7 +18,7 @@ from rota.stores.redis.url import Address, Node, show_node
 _SLOTS = 16_384
 _MAX_SUGGESTIONS = 5
 _MAX_SUFFIX = 1_000
-"""Where the search for free prefixes ends, since a primary may have very few slots."""
+"""The number at which `Cluster.facts` stops trying suffixes for the prefix. A primary with very few slots may get none."""
 
 
 class SlotRange(Struct, frozen=True):
@@ -42,8 +42,8 @@ class _Members(Struct, frozen=True):
 class Cluster:
     """Connects to the primary that owns the slot of a prefix. Thread-safe. Raises the driver's errors.
 
-    It remembers the nodes that it learns of, so it outlives its seeds. Another cluster's node can take over any address, so
-    it recognizes its cluster by the ids of the nodes.
+    The seeds are the nodes in the URL. This class also remembers the other nodes that it learns of, so it can connect after the
+    seeds are gone. A node of another cluster can take over any address, so the right cluster is recognized by its node ids.
     """
 
     def __init__(self, address: Address, prefix: str) -> None:
@@ -60,7 +60,8 @@ class Cluster:
         try:
             return self._find_owner(known, open_node)
         except _Unrecognized as changed:
-            # Most nodes were removed or replaced. If none is left, the cluster was rebuilt, and only a seed can lead to it.
+            # Most known nodes were removed or replaced. Start again from the report that shares the most ids with them. If no
+            # report shares any, the cluster was rebuilt, and only the report of a seed is trusted.
             closest = max(changed.reports, key=lambda report: self._closeness(report, known))
             shared_ids, is_seed = self._closeness(closest, known)
             if not shared_ids and not is_seed:
@@ -72,7 +73,12 @@ class Cluster:
         return len(report.ids & known.ids), report.nodes[0] in self._seeds
 
     def _find_owner(self, known: _Members, open_node: Callable[[Node], Connection]) -> Connection:
-        """Follow only nodes whose cluster has most of the known ids. One is too few: a node keeps its id in `CLUSTER RESET`."""
+        """Try the known nodes and then the seeds, follow their redirects, and return a connection to the owner of the slot.
+
+        A node is trusted only if its cluster has more than half of the known ids. One shared id is not enough, because a node
+        keeps its id when `CLUSTER RESET` takes it out of the cluster. Raises `_Unrecognized` if nodes replied but none was
+        trusted.
+        """
         untried = [*known.nodes, *self._seeds]
         expected = known.ids
         errors: dict[Node, redis.RedisError] = {}
@@ -96,9 +102,11 @@ class Cluster:
                     redirect = self._redirect(connection, served)
                     self._known = members
                     if redirect is None or served is None:
+                        # This node is the owner, so its connection stays open.
                         unless_owner.pop_all()
                         return connection
-                # The other nodes would name the same owner, but a seed may reach it by a better address.
+                # The node has redirected to the owner. The other known nodes would name the same owner, so they are dropped.
+                # The seeds are kept, because a seed may be the owner under a better address.
                 errors[node] = redirect
                 owner = served.primary
                 untried = [owner, *self._seeds]
@@ -110,11 +118,14 @@ class Cluster:
         raise errors[owner] if owner is not None else next(iter(errors.values()))
 
     def confirm(self, connection: Connection) -> None:
-        """Raise unless the node holds the whole store. A command without a key is never redirected, so it cannot tell."""
+        """Raise unless the node holds the whole store.
+
+        The probe is a command with a key, because a node never redirects a command without one.
+        """
         connection.request(self._probe)
 
     def facts(self, connection: Connection) -> dict[str, str]:
-        """Return the primary of the store, and for some other primaries a prefix that lands on each."""
+        """Return health facts: the store's primary, and some other primaries, each with a prefix that maps to it."""
         ranges = self._ranges(connection)
         own = _primary_of(self._prefix, ranges) or connection.node
         others = {each.primary for each in ranges} - {own}
@@ -178,6 +189,7 @@ def _members(asked: Node, ranges: Sequence[SlotRange]) -> _Members:
 
 
 def _range_of(prefix: str, ranges: Sequence[SlotRange]) -> SlotRange | None:
+    # This is the CRC16 by which Redis Cluster maps a hash tag to a slot.
     slot = crc_hqx(prefix.encode(), 0) % _SLOTS
     return next((each for each in ranges if slot in each.slots), None)
 

@@ -28,7 +28,7 @@ class Connection:
         self._awaited = 0
         """The number of commands whose replies are unread, not counting a ping."""
         self._pinged = False
-        """Whether the reply to a ping is due. It precedes those of the other commands."""
+        """Whether the reply to a ping is still unread. That reply precedes the replies to any other commands."""
         self._messages: deque[object] = deque()
         """Published messages that arrived before the reply to a ping."""
         self._is_drained = False
@@ -84,6 +84,7 @@ class Connection:
                 return wait
             self._ping()
         try:
+            # The wait is over once a reply can be read, or once `ready` has consumed the reply to the ping.
             return self.deadline.check(lambda: self.ready or not (self._awaited or self._pinged), self._pending_request)
         except redis.TimeoutError:
             self.close()
@@ -104,7 +105,8 @@ class Connection:
     def ready(self) -> bool:
         """Whether a reply can be read without blocking. Raises if the connection is lost."""
         self._check_open()
-        if self._is_drained and self._poll is not None and not self._poll.poll(0):  # the driver's check costs five times more
+        # If the driver has buffered nothing, polling the socket is enough. The driver's `can_read` costs five times more.
+        if self._is_drained and self._poll is not None and not self._poll.poll(0):
             return bool(self._messages)
         self._is_drained = False
         while not self._messages and self._connection.can_read(timeout=0):
@@ -163,7 +165,9 @@ class Connection:
             reply = self._read()
         except redis.ResponseError:  # a refusal, for example by an ACL, also shows that the connection works
             reply = None
-        if isinstance(reply, list) and len(reply) == 3:  # a message, or a node ended a subscription with its slot
+        # A list of three is a published message, or the notice that a cluster node has ended a subscription because its slot
+        # moved.
+        if isinstance(reply, list) and len(reply) == 3:
             self._messages.append(reply)
         else:
             self._pinged = False

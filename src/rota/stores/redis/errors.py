@@ -159,6 +159,7 @@ _KNOWN = (
         "machine's DNS",
     ),
     _known_error(
+        # OLD, like UNSHARDED below, is an error code of Rota's own, from `jobs/open.lua`.
         r"\bOLD\b",
         "the server at {location} is older than Redis 6.2 ({detail}): use Redis 6.2 or newer, or Valkey",
         transient=False,
@@ -217,7 +218,7 @@ _KNOWN_ON_CLUSTER = (
     ),
     *_KNOWN,
 )
-"""The same for a `+cluster` URL."""
+"""The known errors for a `+cluster` URL, in order of precedence."""
 
 
 _CLIENT_REPR = re.compile(r"<redis\.client\.Redis\(.*?host=([^,]*),port=(\d+).*?\)>\)>\)>")
@@ -234,9 +235,10 @@ _DISCONNECTED = re.compile(r"reset by peer|closed by server|Broken pipe")
 
 
 def redact(error: Exception) -> None:
-    """Remove passwords from a driver's error in place, since a traceback prints it as the cause of Rota's.
+    """Remove passwords from a driver's error in place, since a traceback prints that error as the cause of Rota's error.
 
-    A server without AUTH repeats the command's arguments, and some versions of the driver list a Sentinel's settings.
+    A server that does not know AUTH repeats the command's arguments in its error. Some versions of the driver list a Sentinel's
+    settings in theirs.
     """
     if _ECHOED_ARGUMENTS in str(error) or _CLIENT_REPR.search(str(error)):
         error.args = (_redacted(error),)
@@ -306,7 +308,10 @@ _CODES: tuple[tuple[type[Exception], str], ...] = (
 
 
 def error_code(error: BaseException | None) -> str:
-    """Return the first word of a server's error reply, such as `MOVED`, whichever of them the driver has classes for."""
+    """Return the first word of a server's error reply, such as `MOVED`, even if the driver has stripped it from the message.
+
+    Returns an empty string for any other error.
+    """
     return f"{_code(error)}{error}".partition(" ")[0] if isinstance(error, redis.ResponseError) else ""
 
 
@@ -321,5 +326,8 @@ def is_name_mismatch(error: redis.RedisError) -> bool:
 
 
 def _code(error: Exception) -> str:
-    """Return the server's error code, which the driver strips if it has an exception class for it."""
+    """Return the error code that the driver has stripped from the message, followed by a space, or else an empty string.
+
+    The driver strips each code for which it has an exception class.
+    """
     return next((f"{code} " for kind, code in _CODES if isinstance(error, kind)), "")

@@ -29,7 +29,7 @@ class RedisFeature(ABC):
         return self._client
 
     def _select(self, script: str, ids: Sequence[str]) -> list[str]:
-        """Return the ids that a script keeps of these."""
+        """Run a script that filters job ids on batches of `ids`, and return the ids that it selects."""
         client = self._ready()
         batches = batched(map(records.compact_id, ids))
         return [records.canonical_id(id) for batch in batches for id in decode_strings(client.run(script, batch))]

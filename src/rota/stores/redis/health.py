@@ -43,7 +43,8 @@ def report(client: Client) -> StoreHealth:
 def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str]:
     warnings = {}
     policy, maxmemory = info.get("maxmemory_policy", "noeviction"), int(info.get("maxmemory", 0))
-    # The volatile policies evict only keys that expire. No job does, and the memory warning comes before a Celery value goes.
+    # The volatile policies need no warning, because they evict only keys that expire, and no job's key does. Values stored for
+    # Celery can expire, but the memory warning appears before the server evicts one.
     if policy != "noeviction" and not policy.startswith("volatile-"):
         warnings[StoreWarning.EVICTION] = (
             f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so "
@@ -56,6 +57,7 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
         )
         if _rejects_writes(client, "OOM"):
             warnings[StoreWarning.MEMORY_FULL] = f"the server is out of memory and rejects every new job: {MEMORY_REMEDY}"
+    # INFO has this field only if the server requires a minimum number of replicas.
     if "min_slaves_good_slaves" in info and _rejects_writes(client, "NOREPLICAS"):
         warnings[StoreWarning.READ_ONLY] = (
             "the server rejects writes because it has too few replicas: check the replicas, or lower min-replicas-to-write"
@@ -80,7 +82,10 @@ def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str
 
 
 def _rejects_writes(client: Client, code: str) -> bool:
-    """Return whether a trial write fails with this error code. The key never exists, so nothing changes."""
+    """Return whether a trial write fails with this error code.
+
+    Nothing changes, because `XX` writes only to an existing key and this key never exists.
+    """
     try:
         client.send(b"SET", client.key("nothing"), b"", b"XX")
     except StoreError as error:

@@ -42,6 +42,7 @@ class RedisKeyValues:
 
     def dump(self) -> Iterator[tuple[str, bytes, float | None]]:
         prefix = self._key("")
+        # Escape the characters of the prefix that are special in a SCAN pattern.
         pattern = re.sub(rb"[][*?\\]", rb"\\\g<0>", prefix) + b"*"
         for key in self._scan(pattern):
             millis_left = int(self._send(b"PTTL", key))  # -1 for a key that never expires
@@ -64,7 +65,10 @@ class RedisKeyValues:
                     return
 
     def _write(self, name: str, key: str, value: bytes | None = None, options: Sequence[str] = ()) -> Any:
-        """Run the named command even on a full server, because a job cannot finish until its result is stored."""
+        """Run the named command even on a server at its memory limit, because a job cannot finish until its result is stored.
+
+        If the server rejects the plain command for lack of memory, a script that bypasses the limit runs it.
+        """
         values = [] if value is None else [value]
         try:
             return self._send(name.encode(), self._key(key), *values, *map(str.encode, options))

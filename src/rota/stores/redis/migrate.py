@@ -58,6 +58,7 @@ def check(needed: int | None) -> None:
 
 
 def _check_version(client: Client, initialize: bool) -> bool:
+    """Return whether a version was recorded before this call. With `initialize`, a missing version is recorded now."""
     version, needed = _versions(client.run("open", VERSION, NEEDS, initialize))
     check(needed)
     return version is not None

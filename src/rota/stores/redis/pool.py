@@ -54,7 +54,7 @@ class Connections:
         self._name: str | None = "rota"
         """The name in `CLIENT LIST`; `None` once the server has refused `CLIENT SETNAME`."""
         self._certified_as: dict[Node | None, str] = {}
-        """For a node whose certificate does not cover its announced address, the host of the URL that it does cover."""
+        """The host name to verify, for each node whose certificate covers a host of the URL but not the node's own address."""
         self.location = address.location
         self.errors: ErrorTranslator[redis.RedisError] = ErrorTranslator(redis.RedisError, self.translate_error)
         """Translates errors on connections that are not borrowed from the pool."""
@@ -69,10 +69,14 @@ class Connections:
         return PooledConnection(self)
 
     def call(self, exchange: Callable[[Connection], T]) -> T:
-        """Run an exchange on a borrowed connection. On a cluster, repeat it while its slot moves, up to the reply timeout.
+        """Run an exchange on a borrowed connection.
 
-        `ASK` is never followed: a script declares only the base key, so the target would run it on part of the store.
-        A connection may still lead to the server that was the primary before a failover. A new one gets one try.
+        If the server has become a read-only replica, the exchange is repeated once on a new connection: after a failover, a
+        pooled connection may still lead to the former primary.
+
+        On a cluster, the exchange is repeated while the store's slot moves, up to the reply timeout. An `ASK` redirect is never
+        followed. A script declares only the base key, so the target node would run it on the part of the store that has
+        arrived.
         """
         deadline = None
         delay = _MIN_REDIRECT_DELAY
@@ -122,7 +126,7 @@ class Connections:
         return translate(error, self.location, self.cluster is not None)
 
     def _translate_connect_error(self, error: redis.RedisError) -> StoreError:
-        """An unknown refusal of a connection is an outage, since no request can be at fault."""
+        """Translate an error from connecting. An unrecognized error counts as an outage, since no request can be at fault."""
         translated = self.translate_error(error)
         return unrecognized(StoreUnavailable(str(translated))) if translated._unrecognized else translated
 
@@ -173,13 +177,15 @@ class Connections:
         raise mismatches[0]
 
     def _open_as(self, node: Node | None, certified_as: str | None) -> Connection:
+        """Connect and set the client name. If the server refuses the name, connect without it, now and in future."""
         name = self._name
         try:
             return Connection(self._build(node, name, certified_as), self._waits.reply, self.location)
         except redis.ResponseError as error:
             if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
                 raise
-        # ACLs, proxies and hosted servers each refuse the name in other words. Any other cause fails again here.
+        # ACLs, proxies and hosted servers word their refusal of `CLIENT SETNAME` differently, so any error may be one. An error
+        # with another cause is raised again by this second try.
         connection = Connection(self._build(node, None, certified_as), self._waits.reply, self.location)
         self._name = None
         return connection
@@ -238,14 +244,18 @@ class _TcpConnection(redis.Connection):
     """The name that the certificate must cover, if that is not `host`."""
 
     def _connect(self) -> socket.socket:
-        """The method that each of the driver's connection classes implements. TLS then verifies `host`."""
+        """Open the socket to the real host, and then replace `host` by the name to verify.
+
+        In `_TlsConnection`, the driver's `SSLConnection._connect` calls this method and then checks the certificate against
+        `host`.
+        """
         connected: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
         self.host: str = self.certified_as or self.host
         return connected
 
 
 class _TlsConnection(redis.SSLConnection, _TcpConnection):
-    """The driver has no setting for the name to verify."""
+    """A TLS connection that can verify a name other than its host. The driver has no setting for that."""
 
 
 class PooledConnection:

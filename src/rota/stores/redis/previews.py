@@ -14,12 +14,16 @@ from rota.stores.redis.dependencies import links
 from rota.stores.redis.search import find
 
 _PER_SCRIPT = 50
-"""The server reads each value whole, so a script reads few."""
+"""Jobs or links per script call. The number is small, because the server reads each value whole before it cuts the value."""
 _links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
 
 
 class RedisPreviews:
-    """Reads previews. A value that is cut still has more than `length` characters, or in a link more than `PREVIEW_LENGTH`."""
+    """Reads previews.
+
+    A job's value that is cut still has more than `length` characters. A link's value that is cut still has more than
+    `PREVIEW_LENGTH`.
+    """
 
     def __init__(self, client: Client, length: int = PREVIEW_LENGTH) -> None:
         self._client = client
@@ -43,7 +47,7 @@ class RedisPreviews:
 
 
 def _bytes_for(length: int) -> int:
-    """Scripts count bytes, and a character has up to four."""
+    """Return enough bytes for more than `length` characters. Scripts count bytes, and a character has up to four."""
     return 4 * (length + 1)
 
 

@@ -139,17 +139,18 @@ Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | Non
 NUMBERS = {name: number for number, name in enumerate(Fields.__struct_fields__, 1)}
 """The index of each field in Lua."""
 _TEXTS = {name: str(NUMBERS[name]) for name in ("args", "context", "result", "reason", "progress")}
-"""The fields whose text may be stored out of line, with their names there."""
+"""The fields whose text may be stored out of line, each with its field name in the job's hash of texts."""
 _ARGS, _CONTEXT = _TEXTS["args"], _TEXTS["context"]
 STORED = tuple(name for name in FIELDS if name not in ("id", "held_by"))
-"""The fields of `JobRow` that `Fields` has under the same name. A false one is stored as nil."""
+"""The fields of `JobRow` that `Fields` has under the same name. A flag that is false is stored as nil."""
 _stored = attrgetter(*STORED)
 _FLAGS = [name for name, hint in get_type_hints(JobRow).items() if hint is bool]
 OPTIONS = {
     name: NUMBERS[name] for name in fields(Is.GIVEN) if name not in (*BASIC_FIELDS, "key", "key_waiting", "context", "sequence")
 }
-"""The fields of a new job that `add_one` only copies."""
+"""The fields of a new job that the Lua function `add_one` copies unchanged, each with its index in Lua."""
 _REPLACED = [NUMBERS[name] for name in fields(Is.REPLACED) if name not in _TEXTS]
+"""The Lua indexes of the fields, other than texts, that a job with `replace` overwrites in the existing job."""
 _PAIR = b"\x92"
 """The MessagePack header of an array of two values."""
 _with_permits = msgpack.Decoder(tuple[JobReply, Permits]).decode
@@ -186,7 +187,7 @@ _NO_RETRY = (None, None, None)
 _NO_ERROR = (None, None, None, None, None)
 """The [reason, result, type, message, trace] of a completion without an exception."""
 _PARKED: Micros = -1
-"""The wait of a snoozed job that waits for its links or for a message."""
+"""The special `wait` value for a snoozed job that waits for its links or for a message, and not for a time."""
 _MAX_INLINE = 1000
 """Arguments of up to this many bytes are stored inline, as in `jobs/prelude/base.lua`."""
 
@@ -219,7 +220,10 @@ def is_plain(job: NewJob) -> bool:
 
 
 def plain_item_group(job: NewJob) -> Group | None:
-    """Return the group of a batch's item that would be plain without its context, if that is stored inline."""
+    """Return the group of a batch's item if the item is plain except for its context, and the context is stored inline.
+
+    Returns `None` for any other job.
+    """
     if job.context is None or len(job.context.encode()) > _MAX_INLINE or (group := group_in(job.context)) is None:
         return None
     return group if is_plain(replace(job, context=None)) else None
@@ -227,11 +231,18 @@ def plain_item_group(job: NewJob) -> Group | None:
 
 def plain_header(job: NewJob) -> bytes:
     """Return the packed leading fields of a plain job or item, without the array header."""
+    # These are the first eight of `Fields`. The zeros are `claim` and `excused`, and `plain` is true for a job without a
+    # context.
     return _encode((job.task, job.queue, 0, 0, job.context is None, job.args, job.priority, job.max_attempts))[1:]
 
 
 def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]], list[tuple[object, ...]]]:
-    """Encode jobs for `insert.lua`: individually or, if all are plain, grouped by their common fields."""
+    """Encode jobs for `insert.lua`, and return the packed headers, the individual jobs and the groups.
+
+    If all jobs are plain and their ids are distinct, the jobs are grouped by their common fields. A group lists its ids and the
+    length of each job's `plain_header`, and the headers are joined in the same order. Otherwise each job is encoded
+    individually, and there are no headers or groups.
+    """
     ids = {job.id for job in jobs}
     if len(ids) < len(jobs) or not all(map(is_plain, jobs)):
         return b"", [encode_job(job) for job in jobs], []
@@ -264,7 +275,11 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
-    """Encode completions for `finish_and_claim.lua`: kept successes as four columns, the others individually."""
+    """Encode completions for `finish_and_claim.lua`, and return the simple successes and the other completions.
+
+    A simple success keeps its job and has no reason and no charges. These successes are sent as four columns: ids, claims,
+    durations and results. Every other completion is encoded individually.
+    """
     ids, claims, durations = [], [], []
     results: dict[int, str] = {}  # by position, which Lua counts from one
     rest = []
@@ -333,6 +348,7 @@ def worker_row(worker: WorkerRow) -> tuple[object, ...]:
         worker.lease,
         worker.version,
     )
+    # The 0 is a placeholder for the start time.
     return (*values, 0, trouble)
 
 
@@ -377,6 +393,7 @@ def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
 
 def delivered_job(message: bytes) -> tuple[Claimed, Permits]:
     """Decode a job that was claimed for a worker on insert and delivered by notification, and the permits that it took."""
+    # A job with permits comes as [reply, permits]. A reply by itself has at least three values.
     if message.startswith(_PAIR):
         reply, permits = _with_permits(message)
         return claimed(reply), permits
@@ -404,6 +421,7 @@ def claimed(reply: JobReply) -> Claimed:
         job.looks or 0,
         context,  # type: ignore[arg-type]
         job.created_at,
+        # The time from the claim until the job expires.
         None if job.expires_at is None else job.expires_at - (job.claimed_at or 0),
         job.fair,
         job.losses or 0,
@@ -437,6 +455,7 @@ def row(reply: JobReply) -> JobRow:
         "cancelled_by": job.cancelled_by and canonical_id(job.cancelled_by),
     }
     row = JobRow(id=canonical_id(reply.id), held_by=job.partition if job.state is State.HELD else None, **values)
+    # A plain job's claim and success are appended to its stored fields; see `jobs/prelude/base.lua`.
     if reply.claim is None:
         return row
     row = replace(row, state=State.RUNNING, claim=reply.claim, worker=reply.worker, claimed_at=reply.claimed_at)
@@ -447,7 +466,10 @@ def row(reply: JobReply) -> JobRow:
 
 
 def _due(job: Fields) -> Micros:
-    """Return a job's due time, using the exact digits unless they belong to an earlier due time."""
+    """Return a job's due time.
+
+    `exact` has the digits of a due time that Lua would round. It is ignored if the due time has changed since it was stored.
+    """
     return job.due if job.exact is None or float(job.exact) != job.due else int(job.exact)
 
 
@@ -465,7 +487,7 @@ def attempts(packed: Sequence[bytes], causes: str | bytes | None) -> list[Attemp
 
 
 def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> list[AttemptRow]:
-    """Build the rows of a job's attempts. One without an exception has a failure only if a reason was given."""
+    """Build the rows of a job's attempts. An attempt without an exception has a `failure` only if a reason was given."""
     by_claim = json.decode(causes or "{}", type=dict[int, str])
     rows = []
     for claim, number, worker, ended_at, outcome, took, kind, message, trace in attempts:
@@ -522,7 +544,11 @@ def version_counts(reply: bytes) -> list[VersionCount]:
 
 
 def heartbeat(reply: bytes) -> tuple[bool, frozenset[str], frozenset[str], int | None, str | None]:
-    """Return whether the worker is registered, its lost and its cancelled jobs, the required layout version and its request."""
+    """Decode the reply of `heartbeat.lua`.
+
+    Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs, the layout version that
+    the store requires, and any request to the worker.
+    """
     alive, lost, cancelled, needs, request = _heartbeat(reply)
     return alive, frozenset(map(canonical_id, lost)), frozenset(map(canonical_id, cancelled)), needs, request
 

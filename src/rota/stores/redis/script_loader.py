@@ -1,4 +1,8 @@
-"""Loads Lua scripts, prepending to each the parts of the prelude that it uses."""
+"""Loads Lua scripts, prepending to each the parts of the prelude that it uses.
+
+The prelude is the code that scripts share. It is split at empty lines into *blocks*, and a script gets only the blocks that
+define names it uses. A *guard* is a block that a script gets without naming it, such as the check of the transfer lock.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,10 @@ _NO_CODE = re.compile(r"--.*|'(?:\\.|[^'\\])*'")
 _DEFINITION = re.compile(r"^(?:local function|local|function) ([\w.]+(?:, \w+)*)", re.MULTILINE)
 """Matches the names that a prelude block defines: locals, and functions in tables such as `Links.load`."""
 _CAPITAL = r"[A-Z](?<!\w.)"
-"""Matches a capital letter that begins a word. A search for a pattern that begins with a word boundary is much slower."""
+"""Matches a capital letter that begins a word.
+
+The lookbehind rejects a letter that follows a word character. A pattern that begins with a word boundary would be much slower.
+"""
 _MEMBER = re.compile(rf"{_CAPITAL}\w+\.\w+")
 """Matches the name of a function in a table."""
 _VALUE = re.compile(r"\d+|(?:base \.\. )?'[^']*'")
@@ -36,11 +43,14 @@ _VALUE = re.compile(r"\d+|(?:base \.\. )?'[^']*'")
 _CONSTANTS = re.compile(
     rf"\nlocal ([A-Z][A-Z_]*(?:, [A-Z][A-Z_]*)*) = ((?:(?:{_VALUE.pattern})(?:, |(?= --|$)))+)(?: --.*)?$", re.MULTILINE
 )
-"""Matches a definition of constants with such values, and the line break before it."""
+"""Matches a line that defines upper-case constants whose values all match `_VALUE`, and the line break before it."""
 _CONSTANT = re.compile(rf"{_NO_CODE.pattern}|{_CAPITAL}[A-Z_]*\b")
 """Matches the name of a constant. It also matches comments and strings, so that names in those are passed over."""
 _STAGE = re.compile(r"^(?=-- stage: )", re.MULTILINE)
-"""Matches the start of a later part of a script. A call that returns before it does not evaluate that part's prelude."""
+"""Matches the start of a *stage*, which is a later part of a script.
+
+The blocks that only a stage needs are placed just before it, so a call that returns earlier does not evaluate them.
+"""
 _CALL = re.compile(r"\bcall\((?:'([A-Z]+)')?")
 """Matches a call of a command, and its name if that is a literal."""
 _GUARDS = frozenset({"lock_error", "oom_bypass"})
@@ -78,12 +88,12 @@ def script(name: str) -> Script:
 
 @cache
 def script_files() -> dict[str, Path]:
-    """Return the file of each script. It is in its feature's folder, whose `prelude` has the code that scripts share."""
+    """Return the file of each script, by name. Scripts are in the features' folders, and shared code is in `prelude`."""
     return {file.stem: file for file in package_files(_PACKAGE, "*/*.lua")}
 
 
 def commands_at(digest: str, line: int) -> list[str]:
-    """Return the commands that a line of an assembled script calls, or none unless the line names them all.
+    """Return the commands that a line of an assembled script calls. The list is empty if a command's name is not a literal.
 
     The server's errors give the digest and the line, but often not the command.
     """
@@ -96,7 +106,7 @@ def commands_at(digest: str, line: int) -> list[str]:
 
 
 def _guards(name: str, text: str) -> frozenset[str]:
-    """Return the guards that a script's flags leave in."""
+    """Return the guards that a script needs: all except those that the flags in its first line leave out."""
     before, _, declared = text.partition("\n")[0].partition("-- flags: ")
     flags = declared.split(", ")
     if before or not _FLAGS.keys() >= set(flags):
@@ -114,12 +124,14 @@ def _inline_constants(text: str) -> str:
 
 
 def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
-    """Return the prelude blocks that a script uses, directly or through other blocks, except the first two, which all use.
+    """Return the prelude blocks that a script uses, directly or through other blocks.
 
-    The server evaluates the prelude on every call. All of it would take a quarter of the time of a single insert.
+    The first two blocks are not included, because every script gets them. Unused blocks are left out because the server
+    evaluates the prelude on every call: the whole prelude would take a quarter of the time of a single insert.
     """
     words = set(_names_in(text))
     needed = []
+    # A block uses only earlier blocks, so one backward pass finds all indirect uses.
     for block in reversed(_blocks()[2:]):
         defined = _defined_in(block)
         if not defined.isdisjoint(words) or defined & guards:
@@ -148,6 +160,7 @@ def _code(text: str) -> str:
 
 @cache
 def _blocks() -> list[str]:
+    """Return all prelude blocks in dependency order, with the placeholder for `records.OPTIONS` filled in."""
     files = {file.stem: file for file in package_files(_PACKAGE, "*/prelude/*.lua")}
     options = ", ".join(f"['{name}'] = {number}" for name, number in OPTIONS.items())
     parts = [files[name].read_text("utf-8").replace("--[[OPTIONS]]", options) for name in _PRELUDE]

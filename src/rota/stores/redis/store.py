@@ -188,7 +188,8 @@ class RedisStore(
     def claim(self, ask: ClaimRequest, now: Micros | None = None) -> list[Claimed]:
         while True:
             result = self.finish(ask.worker, [], ask, now)
-            # One script steps over a bounded number of skipped jobs.
+            # One script steps over a bounded number of skipped jobs. A `next_in` of 0 means that more remain, so the claim is
+            # repeated.
             if result.claimed or not ask.skip_tasks or result.next_in != 0:
                 return result.claimed
 
@@ -198,7 +199,10 @@ class RedisStore(
         return finish_result(ends, self._ready().run("finish_and_claim", *finish_arguments(worker, ends, ask), now=now))
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
-        """Redis joins no task's transaction, so none is open. `done` lists the jobs that had already succeeded."""
+        """Record outcomes. In the result, `done` lists the jobs that had already succeeded.
+
+        `open` is always empty, because Redis never joins a task's transaction.
+        """
         counted = self.finish(worker, ends, None, now).counted
         rest = [end for end in ends if end.id not in counted]
         done = frozenset(end.id for end in rest if has_succeeded(self, worker, end.id, end.claim))
@@ -251,6 +255,7 @@ class RedisStore(
         return next(iter(RedisPreviews(self._ready(), DETAIL_LENGTH).get([id])), None)
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:
+        """Return a job's last `limit` attempts, and the number of earlier ones."""
         client = self._ready()
         key = client.key(f"attempts:{records.compact_id(id)}")
         last: list[bytes] = []

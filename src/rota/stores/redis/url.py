@@ -142,7 +142,8 @@ def _query(text: str) -> dict[str, str]:
     query: dict[str, str] = {}
     for part in filter(None, text.split("&")):
         name, _, value = part.partition("=")
-        # After an unescaped ? or & the rest of a password looks like a parameter.
+        # After an unescaped ? or &, the rest of a password looks like an unknown parameter. An "@" in the query or an earlier
+        # `sentinel_password` suggests that case, so raise the error that does not quote the name.
         if name not in (*_PARAMETERS, *_TLS, *_KEYWORDS, "password") and ("@" in text or "sentinel_password" in query):
             _raise_malformed()
         if name in _KEYWORDS:
@@ -182,6 +183,7 @@ def _host(text: str, port: int) -> Node:
 
 
 def _database(text: str) -> int:
+    # The text before an "@" may be part of a password, which the error below would show.
     if "@" in text:
         _raise_malformed()
     if not (text.isascii() and text.isdigit()):

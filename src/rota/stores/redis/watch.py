@@ -16,7 +16,10 @@ _decode_ids = msgpack.Decoder(list[str]).decode
 
 
 class RedisWatch:
-    """A `JobWatch` that marks its jobs as awaited, like the parents of other jobs, and subscribes to a channel for each."""
+    """A `JobWatch` that subscribes to one channel per job.
+
+    It also marks each job as awaited, in the way that a follower marks its parent. The end of an awaited job is published.
+    """
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -25,6 +28,7 @@ class RedisWatch:
         self._finished: list[str] = []
 
     def add(self, ids: Collection[str]) -> Collection[str]:
+        """Watch these jobs, and return the ids of those that have already finished or do not exist."""
         new = set(ids) - self._subscribed
         self._subscribed |= new
         self._request(self._client.subscribe, new)
@@ -54,10 +58,12 @@ class RedisWatch:
             for batch in batched(ids):
                 self._subscriber.send(command(name, *(self._client.key(f"ring:job:{records.compact_id(id)}") for id in batch)))
                 for _ in batch:
+                    # Read up to the next confirmation. `_read` records the messages that arrive before it.
                     while self._read() in MESSAGES:
                         pass
 
     def _read(self) -> bytes:
+        """Read one message or confirmation, and return its kind. A channel's name ends with the id of its job."""
         kind, channel, _ = records.pubsub_message(self._subscriber.read())
         id = records.canonical_id(channel.rpartition(b":")[2].decode())
         if kind in MESSAGES:

@@ -1,8 +1,11 @@
 -- flags: none
 -- Apply `rota.rules.limits.admission.adjust` to rate partitions: [now, changes, sizes, overrides, paid_at].
 --
--- A change is [name, key, units]. `sizes` and `overrides` are as in `candidates`. Returns the current overrides, with no
--- changes, if they differ. Otherwise returns nil and the units granted for each change.
+-- A change is [name, key, units]. Positive units ask for more, and negative units are a refund. `paid_at` is when the job paid
+-- its cost. `sizes` and `overrides` are as in `candidates.lua`.
+--
+-- If the stored overrides differ from `overrides`, the script changes nothing and returns the stored ones. Otherwise it returns
+-- nil and the units granted for each change.
 
 local changes, sizes, overrides, paid_at = unpack(input, 2, 5)
 
@@ -26,12 +29,15 @@ for number, change in ipairs(changes) do
     used = math.max(0, used - refund)
     Partitions.request_recheck(partition)
   elseif (status.closed or now) <= now then
+    -- There is no cooldown, so extra units are granted as far as they are free now. `at` may be a reserved start in the future,
+    -- and the units that are replenished until then are not free yet.
     local free_units = math.floor(Limits.burst(size) - used - Limits.replenished(size, at - now))
     granted[number] = math.max(0, math.min(units, free_units))
   end
   if is_refund or granted[number] > 0 then
     status.size, status.started, status.used = size, at, used + granted[number]
     Limits.record_start(partition, status)
+    -- `Limits.record_start` has cleared `wanted`, but the held job still waits for those units.
     Partitions.set_or_delete(partition, 'wanted', status.wanted)
   end
 end

@@ -2,14 +2,22 @@
 -- Claim the candidates that may start, and hold those that meet a full partition: [now, worker, ids, kinds, needs, sizes,
 -- overrides, names, slots, immediate, limit, starts, by_key, costs].
 --
--- The ids are in claim order, as `candidates` returned them; a job that has changed state since is skipped. For each job,
--- `kinds` has an index into `needs`, or 0 for no limits. An entry of `needs` lists partitions as [name, key]. `names`, `sizes`
--- and `overrides` are as in `candidates`. `rota.rules.limits.admission` defines and explains the rule.
+-- `rota.rules.limits.admission` defines and explains the rule.
 --
--- Returns nil if the worker is not registered, and false, with no changes, if the overrides differ. Otherwise returns the
--- claimed jobs; the numbers of jobs held, examined and still queued; the partitions [name, key] with capacity whose requeued
--- jobs were not admitted to them; and the time until a partition has capacity, or 0 if one needs a recheck now; the
--- reserved start time of each claimed job, or false; the time; and the `Limits.key_sizes` of such a claim.
+-- - `ids` are in claim order, as `candidates.lua` returned them. A job that is no longer queued is skipped.
+-- - `kinds` has, for each job, an index into `needs`, or 0 if the job has no limits.
+-- - An entry of `needs` lists the partitions that one kind of job needs, each as [name, key].
+-- - `names`, `sizes`, `overrides` and `by_key` are as in `candidates.lua`.
+-- - `slots` is how many jobs to admit, and `immediate` is how many of them start at once. The others are prefetched.
+-- - `limit` is the total up to which jobs without limits are prefetched beyond `slots`.
+-- - `starts`, if positive, makes jobs under a rate reserve start times. Such jobs are admitted beyond `slots`, up to this
+--   total.
+-- - `costs` has the jobs' costs by position and limit name.
+--
+-- Returns nil if the worker is not registered. Returns false, and changes nothing, if the stored overrides differ from
+-- `overrides`. Otherwise returns the fields of `Admission` in `claims.py`.
+--
+-- A queued job whose PARTITION is set was held by that partition, which has since requeued it.
 
 local worker, ids, kinds, needs, sizes, overrides, names, slots, immediate, limit, starts, by_key, costs = unpack(input, 2, 14)
 
@@ -18,7 +26,8 @@ if Limits.changed_overrides(overrides) then return done(pack(false)) end
 
 fetch(ids)
 
--- Held jobs are requeued only LEAD ahead. With turns or costs, other jobs must not reserve their start times before that.
+-- A rate requeues its held jobs only LEAD before their start time. With turns or costs, other jobs must not reserve those start
+-- times first, so this claim then reserves only LEAD ahead in a partition that holds jobs.
 local yields_to_held = by_key or next(costs) ~= nil
 if yields_to_held and starts > 0 then
   for _, id in ipairs(ids) do
@@ -32,8 +41,11 @@ end
 
 local partitions = {} -- cache of the partitions read so far
 
--- Return a partition's state for this claim. `left` is how many more jobs it admits, and `prefetch_left` how many of those may
--- be prefetched. Only a rate has a `horizon`, which is the latest start time that this claim may reserve.
+-- Return a partition's state for this claim. `left` is how many more jobs it admits, and `prefetch_left` is how many of those
+-- may be prefetched. Only a rate has a `horizon`, which is the latest start time that this claim may reserve.
+--
+-- The claim later sets `taken` if a rate has given out a start, `holding` if the partition has held a job, and `blocked` if a
+-- rate with costs has held a job and therefore admits no further job.
 local function get_partition(permit)
   local name = Partitions.name(permit)
   if partitions[name] then return partitions[name] end
@@ -60,7 +72,8 @@ local function get_partition(permit)
   return status
 end
 
--- Return the partitions that jobs of one kind need, and their claim template.
+-- Return what the jobs of one kind share: all their `partitions`, the `rates` among those, and their claim `template`. Only
+-- concurrency limits give permits.
 local function kind_of(needed)
   local kind, permits = {partitions = {}, rates = {}}, {}
   for _, permit in ipairs(needed) do
@@ -102,7 +115,8 @@ local function first_full(needed)
   return nil, no_prefetch
 end
 
--- Return whether the expected job would take saved-up units that the horizon does not replenish.
+-- Return whether a bucket needs longer than HORIZON to replenish the next job's cost. Such a job is not admitted beyond
+-- `slots`: if it found no slot in time, it would return to the queue and its cost would be lost.
 local function is_costly(rates)
   for _, status in ipairs(rates) do
     local size = status.size
@@ -114,10 +128,13 @@ end
 local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
+  -- Once the slots are full, only jobs under a rate are admitted, up to a total of `starts`.
   if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
   Limits.expect_job(rates, candidate.costs)
   if #admitted >= slots and is_costly(rates) then break end
-  for _, status in ipairs(rates) do -- without a reservation a job must start now, unprefetched
+  -- A rate decides about one job at a time, so its `left` is 1 or 0. Without reservations (`starts` is 0), a job must start now
+  -- and cannot be prefetched.
+  for _, status in ipairs(rates) do
     local can_start = not status.blocked and status.next_start <= status.horizon
     status.left = can_start and 1 or 0
     status.prefetch_left = starts > 0 and status.left or 0
@@ -155,7 +172,8 @@ end
 
 local diverted, recheck_now = {}, false
 
--- A partition requeued a job that was not admitted to it. Recheck the partition: other jobs may be held behind that one.
+-- Call this for a job that the partition `held_by` requeued, but that was not admitted to that partition. Other jobs may be
+-- held behind the job, so the partition is added to `diverted` for a recheck.
 local function divert(held_by)
   local status = get_partition(held_by)
   if status.held > 0 then diverted[status.partition] = held_by end
@@ -171,6 +189,8 @@ local function claim()
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
     local template, packed = candidate.kind.template, job_cache[id]
     local head, claims = plain_header(packed)
+    -- A plain job is claimed by appending to its packed form; see `base.lua`. Such claims are only tallied here. The job
+    -- counters and the running counts are updated after the loop.
     if head and not candidate.start then
       claimed[number] = claim_plain(running_key(worker), id, packed, claims, template)
       moved[head] = (moved[head] or 0) + 1
@@ -186,11 +206,13 @@ local function claim()
   return claimed
 end
 
+-- Move each job in `held` to the partition that was full.
 local function hold()
   for _, candidate in ipairs(held) do
     local id, job, by = candidate.id, candidate.job, candidate.held_by
     if job[PARTITION] and Partitions.name(job[PARTITION]) ~= by.partition then divert(job[PARTITION]) end
     job[PARTITION] = nil
+    -- PARTITION is nil here, so `unindex_job` requests no recheck. `divert` has dealt with the previous partition.
     unindex_job(id, job)
     job[STATE], job[PARTITION] = 'held', by.permit
     index_job(id, job)
@@ -207,6 +229,7 @@ local function update_partitions()
     local available = Limits.available_at(status.size, status, status.running + status.admitted)
     local recheck_at = status.recheck_at
     local lead = starts > 0 and LEAD or 0
+    -- A claim that reserves start times takes a rate's held jobs LEAD before the next free start time.
     if status.horizon and available - lead > now then
       available = available - lead
     elseif status.taken and not status.holding then -- more start times are free
@@ -216,6 +239,8 @@ local function update_partitions()
         recheck_now = true
       end
     end
+    -- A diverted partition with capacity is rechecked now. A partition that gains capacity later is rechecked by then. A
+    -- partition that has just held a job is rechecked within RECHECK_INTERVAL in any case.
     if diverted[name] and available == now then
       recheck_at = now
       recheck_now = true
@@ -231,7 +256,8 @@ local function update_partitions()
   end
 end
 
--- Record the keys that have had their turn. A requeued job has had it in its partition too, unless that holds it again.
+-- Record, for each band, the fairness key that had the last turn. An admitted job has had a turn in its queued band. A requeued
+-- job has also had a turn in the band where it was held, unless the same partition holds it again.
 local function record_turns()
   local last = {}
   for number = 1, scanned_count do

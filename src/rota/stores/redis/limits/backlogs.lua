@@ -1,12 +1,13 @@
 -- flags: read-only
--- Count the waiting jobs of the next fairness keys of bands: [now, bands, after, limit]. `after` is the last key that was counted
--- in the first band. Returns how many bands are complete, up to `limit` keys as [key, jobs, earliest due time], and whether
--- the last of those keys ends its band.
+-- Count the waiting jobs of each fairness key in these bands, for up to `limit` keys: [now, bands, after, limit]. `after` is
+-- the last key that an earlier call counted in the first band. Returns the number of bands that are completely counted, the
+-- keys as [key, jobs, earliest due time], and whether the last returned key is the last of its band.
 
 local bands, after, limit = unpack(input, 2, 4)
 local found = {}
 for number, band in ipairs(bands) do
   local key = Turns.key(band)
+  -- A key followed by '\1' sorts after all members of that key. Starting after '' leaves out the jobs without a key.
   local counted_key = number == 1 and after or ''
   local head = Turns.first(band, '[' .. counted_key .. '\1') -- the first job of the next key
   while head do
@@ -14,6 +15,7 @@ for number, band in ipairs(bands) do
     local fair, due = Turns.fair_of(head), Turns.due_of(head)
     local rank = call('ZRANK', key, head)
     head = Turns.first(band, '[' .. fair .. '\1')
+    -- A key's members are adjacent, so their number is the distance to the next key's first member or to the end of the set.
     local next_rank = head and call('ZRANK', key, head) or call('ZCARD', key)
     found[#found + 1] = {fair, next_rank - rank, due}
   end

@@ -2,17 +2,20 @@
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
 -- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks, by_key, by_queue, exact].
 --
--- `names` lists the limits that the worker knows. `sizes` maps each to its concurrency or its interval between starts, with
--- `overrides` (text by name) applied. At most `max_passes` recheck passes run. Other workers are notified if more jobs are
--- requeued than `slots`. `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity
--- for. `starts` is the most start times to reserve. With `by_key`, fairness keys take turns. With `by_queue`, each queue
--- supplies `limit` jobs, and the caller chooses between them. With `exact`, no job is requeued or returned until all skipped
--- jobs that may affect the order have been stepped over, which can take several calls.
+-- - `names` lists the limits that the worker knows.
+-- - `sizes` maps each of those limits to its size, in the form of `prelude/limits.lua` and with the overrides applied.
+-- - `overrides` has the size overrides that the caller knows, as text by limit name.
+-- - `max_passes` is the most recheck passes to run. A pass requeues the held jobs of up to MAX_PARTITIONS due partitions.
+-- - `slots` is how many jobs the worker can take. Other workers are notified if more jobs are requeued.
+-- - `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity for.
+-- - `starts` is the most start times to reserve.
+-- - With `by_key`, fairness keys take turns.
+-- - With `by_queue`, each queue supplies `limit` jobs, and the caller chooses between them.
+-- - With `exact`, no job is requeued or returned until all skipped jobs that may affect the order have been stepped over. That
+--   can take several calls.
 --
--- Returns nil if the worker is not registered, and the current overrides, with no changes, if they differ. Otherwise returns
--- nil and: the number of passes; whether jobs of other queues were requeued; 0 if partitions are still due, or else, if there
--- are no jobs, the time until a partition has capacity; whether the due partitions must be rechecked before jobs are returned;
--- the jobs as [id, task, args, queue, priority]; and whether more may wait behind skipped jobs.
+-- Returns nil if the worker is not registered. If the stored overrides differ from `overrides`, the script changes nothing and
+-- returns [stored overrides, nil]. Otherwise it returns [nil, the fields of `Candidates` in `claims.py`].
 
 local worker, queues, limit, names, sizes, overrides, max_passes, slots, boosts, starts = unpack(input, 2, 11)
 local max_bytes, skip_paused, skip, by_key, by_queue, exact = unpack(input, 12, 17)
@@ -20,6 +23,7 @@ if max_bytes <= 0 then max_bytes = math.huge end
 if skip_paused then queues = unpaused(queues) end
 
 local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
+-- A sweep removes the ids of deleted jobs from the first SWEEP_STEP entries of the waitlists.
 local MAX_SWEEPS, SWEEP_STEP = 10, 500 -- for the ids of deleted jobs in a waitlist
 
 local factors, requested = {}, {}
@@ -51,13 +55,17 @@ local function paused_until(task)
   if ends_at > now then return ends_at end
 end
 
--- Return the groups of a partition's held jobs that each get a quota, and when the first pause of its tasks ends. A group has a
--- queue, the names of its waitlists, and the `others` among the queue's held tasks. `only` is an optional set of tasks.
+-- Divide a partition's held jobs into groups, each of which gets its own quota of jobs to requeue. Returns the groups, and the
+-- earliest time at which a pause of one of the held tasks ends. A group has a `queue`, the names of its `waitlists`, and
+-- `others`, which are the queue's held tasks outside the group.
 --
--- A task that this worker skips is a group by itself, because perhaps no worker takes it. The jobs of a paused task stay held.
+-- Normally the tasks of one queue form one group. A task that this worker skips is a group by itself, because perhaps no worker
+-- takes its jobs. A paused task is in no group, so its jobs stay held. If the set `only` is given, each queue's group has
+-- exactly the held tasks in that set, paused or not.
 local function groups_of(partition, only)
   local held_tasks, groups, resumes_at = {}, {}, math.huge
   for _, field in ipairs(call('HKEYS', partition_key(partition))) do
+    -- The fields named queue, NUL (`%z`) and task count the held jobs.
     local queue, task = field:match('^([^%z]*)%z(.*)$')
     if queue then table.insert(members_of(held_tasks, queue), task) end
   end
@@ -131,7 +139,8 @@ local function requeue_first(partition, group, quota, take_turns)
   return #ids - missing, missing
 end
 
--- Requeue up to `quota` jobs, skipping deleted ones. Returns whether more deleted ones may remain.
+-- Requeue up to `quota` jobs of a group, passing over the ids of deleted jobs. Returns true if the search stopped among deleted
+-- jobs before the quota was used up.
 local function requeue_held(partition, group, quota, take_turns)
   local scanned_count = 0
   local moved, missing
@@ -153,6 +162,7 @@ local function recheck(partition)
   local size = Limits.size_of(status, sizes)
   local available = Limits.available_at(size, status, status.running)
   local recheck_at = now + RECHECK_INTERVAL
+  -- For a rate, this becomes the number of held jobs that could start within the claim's horizon.
   local free_starts = 1
   if size and not size[CONCURRENCY] then
     local reserves = starts > 0
@@ -166,7 +176,7 @@ local function recheck(partition)
     elseif reserves then
       available = available - LEAD
     end
-    -- If the job that wanted the units remains, it is held again.
+    -- Clearing `wanted` loses nothing: if the job that wanted the units still waits, `admit.lua` holds it and sets it again.
     if free_starts > 0 and status.wanted then Partitions.set_or_delete(partition, 'wanted', nil) end
   end
   local quota, tasks -- how many jobs of each group to requeue, and of which tasks if not of all
@@ -177,6 +187,7 @@ local function recheck(partition)
   elseif available == now then
     local space = size[CONCURRENCY] and size[CONCURRENCY] - status.running or free_starts
     quota = math.min(space * (factors[partition] or 1), MAX_PER_QUEUE)
+    -- If MAX_PER_QUEUE has cut the quota, capacity is left and the partition stays due.
     if quota < space then recheck_at = now end
   elseif available then
     recheck_at = math.min(recheck_at, available)
@@ -218,6 +229,8 @@ if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_a
 
 local partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
 
+-- `due` is whether the due partitions must be rechecked before jobs are returned. `next_in` is 0 while partitions are due.
+-- Otherwise, if there are no jobs, it is the time until a partition has capacity.
 local function build_reply(due, jobs)
   local next_in = #jobs == 0 and Limits.until_available(names) or nil
   if #partitions > 0 then next_in = 0 end
@@ -233,12 +246,13 @@ while #partitions > 0 and passes < max_passes and requeued < MAX_REQUEUED and no
 end
 local own_share = skip and 0 or math.max(slots, starts) -- a worker that skips tasks may take none of the requeued jobs
 should_notify = other_queues or requeued > own_share
+-- Return no jobs if the caller can still recheck the due partitions first, if it wants no jobs, or if it must call again.
 if (#partitions > 0 and passes < max_passes) or limit == 0 or must_repeat() then
   return done(build_reply(#partitions > 0, {}))
 end
 
--- Return the first `quota` queued jobs, up to `max_bytes`, and whether any id had no job because its key was deleted. Such ids
--- are removed.
+-- Return the first `quota` queued jobs, up to `max_bytes` of arguments. An id whose job key was deleted is removed from its
+-- waitlist, and the second result is whether there was such an id.
 local function first_queued(queues, quota)
   local jobs, missing, bytes = {}, false, 0
   local ids, taken, keys
@@ -254,6 +268,7 @@ local function first_queued(queues, quota)
     local job = loaded and loaded[id] or load(id)
     if job then
       local args = job[ARGS]
+      -- `true` means that the text is stored out of line.
       if args == true then args = call('HGET', texts_key(id), ARGS) end
       jobs[#jobs + 1] = {id, job[TASK], args, job[QUEUE], job[PRIORITY]}
       bytes = bytes + (args and #args or 0)

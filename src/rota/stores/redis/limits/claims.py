@@ -54,9 +54,9 @@ class Candidates(Struct, array_like=True, frozen=True):
     next_in: Micros | None
     """0 if partitions are still due for a recheck; else, if there are no candidates, the time until one has capacity."""
     due: bool
-    """Whether those partitions must be rechecked before candidates are returned."""
+    """Whether the due partitions must be rechecked before candidates are returned."""
     jobs: list[Found]
-    """The jobs in claim order. With weights, that holds only within a queue."""
+    """The jobs in claim order. If queues have weights, the jobs are listed queue by queue, each queue in claim order."""
     unfinished: bool
     """Whether more candidates may wait behind skipped jobs, which the next call steps over."""
 
@@ -67,11 +67,11 @@ class Admission(Struct, array_like=True, frozen=True):
     claimed: list[JobReply]
     held: int
     examined: int
-    """The number of candidates admitted or held. The next candidate, if any, may not be prefetched."""
+    """The number of candidates that were admitted or held. The claim stopped before any further candidate."""
     still_queued: int
     """The number of candidates that were still queued."""
     diverted: list[tuple[str, str]]
-    """[name, key] of partitions with capacity whose requeued jobs were not admitted to them."""
+    """[name, key] of each partition that requeued a job which was then not admitted to it, and that holds more jobs."""
     next_in: Micros | None
     """The time until a partition has capacity; 0 if one needs a recheck now."""
     starts: list[Micros | bool]
@@ -89,7 +89,7 @@ class LimitSnapshot(NamedTuple):
     """The effective size of each limit that the worker knows."""
 
     encoded: Mapping[str, tuple[int | None, ...]]
-    """The sizes as scripts take them: [concurrency] or [nil, interval, starts, period, burst, has costs]."""
+    """The sizes as scripts take them: [concurrency] or [nil, interval, starts, period, burst, has costs, has margin]."""
 
 
 class Bounds(NamedTuple):
@@ -97,11 +97,11 @@ class Bounds(NamedTuple):
 
     left: int
     slots: int
-    """How many of those may be jobs with limits."""
+    """How many of the `left` jobs may be jobs with limits."""
     at_once: int
     """How many of the jobs with limits can start immediately."""
     starts: int
-    """How many jobs it may take if they reserve start times."""
+    """How many jobs the claim may take if they reserve start times; 0 if it reserves none."""
 
 
 class _Needs(NamedTuple):
@@ -126,7 +126,10 @@ class Admitter:
         """The last known size overrides. Scripts report when they have changed."""
 
     def admit(self, request: ClaimRequest, limits: Limits, now: Micros | None) -> AdmissionResult:
-        """An error can follow a script that claimed jobs; the worker reconciles, as after any error."""
+        """Claim jobs in up to `MAX_STEPS` steps.
+
+        An error can be raised after a script has claimed jobs. The worker then reconciles its jobs, as after any error.
+        """
         claims = _ClaimProgress()
         for _ in range(MAX_STEPS):
             needs_another_step = self._step(request, limits, self._snapshot(limits), claims, now)
@@ -139,6 +142,7 @@ class Admitter:
     def reserve_starts(
         self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
     ) -> Reserved:
+        """Reserve new start times. If the overrides have changed, the script runs again with the new ones."""
         needs = [[(partition.limit, partition.key) for partition in needed] for needed in jobs.values()]
         while True:
             snapshot = self._snapshot(limits)
@@ -154,6 +158,7 @@ class Admitter:
     def adjust_costs(
         self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None
     ) -> dict[Partition, int]:
+        """Return the extra units granted. If the overrides have changed, the script runs again with the new ones."""
         changes = [(partition.limit, partition.key, change) for partition, change in units.items()]
         while True:
             snapshot = self._snapshot(limits)
@@ -179,11 +184,13 @@ class Admitter:
             return claims.stop(None)
         changed_overrides, found = reply
         if found is None:
+            # The overrides have changed, so the next step repeats this one with the new sizes.
             self._overrides = pairs_to_dict(changed_overrides or ())
             return True
         claims.other_queues |= found.other_queues
         claims.next_in = found.next_in
         if found.unfinished and not found.jobs:
+            # The script only stepped over skipped jobs, and the next step continues behind them.
             claims.unfinished += 1
             return True
         claims.rechecks += found.rechecks
@@ -209,6 +216,7 @@ class Admitter:
         must_recheck = bool(decided.diverted) and claims.may_recheck
         if (full or stopped_early or all_seen) and not must_recheck:
             return claims.stop(claims.next_in)
+        # Continue, unless the arguments of the claimed jobs may have reached `max_bytes`.
         return not request.may_be_cut(job.args for job in claims.jobs)
 
     def _find_candidates(
@@ -289,6 +297,7 @@ class _ClaimProgress:
     boosts: dict[Partition, int] = field(default_factory=dict)
     """Partitions that should requeue more jobs than they have capacity for, with the factor."""
     more: bool = True
+    """Whether more jobs may be waiting. It stays true unless the claim ends through `stop`."""
     next_in: Micros | None = None
     starts: Reserved | None = None
 
@@ -304,13 +313,18 @@ class _ClaimProgress:
         return Bounds(request.limit - so_far, slots, at_once, starts)
 
     def batch(self, bounds: Bounds, held_per_job: int) -> int:
-        """Return how many candidates to fetch: enough for the slots, or more if those were too few or only prefetch is left."""
+        """Return how many candidates to fetch.
+
+        That is normally enough to fill the slots. Once the claim has met a limit and still has free slots, it fetches a whole
+        `CANDIDATE_BATCH`. If no slot is free, it fetches as many jobs as it may still prefetch.
+        """
         first = first_batch(bounds.slots, bounds.starts, held_per_job) or bounds.left
         return min(CANDIDATE_BATCH if self.limited and bounds.slots else first, MAX_PER_SCRIPT)
 
     def add(
         self, decided: Admission, needs: Mapping[str, tuple[Partition, ...]], sizes: Mapping[str, Size], bounds: Bounds
     ) -> None:
+        """Add the outcome of one run of `admit.lua`."""
         for reply in decided.claimed:
             job = records.claimed(reply)
             needed = needs[reply.id]
@@ -332,7 +346,7 @@ class _ClaimProgress:
             self.boosts[partition] = self.boosts.get(partition, 1) * REQUEUE_FACTOR
 
     def stop(self, next_in: Micros | None) -> bool:
-        """Record that nothing more can be claimed, and return `False`."""
+        """Record that nothing more can be claimed. Returns `False`, which `_step` returns to end the claim."""
         self.next_in = next_in
         self.more = self.other_queues
         return False
@@ -375,6 +389,7 @@ def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> 
         partitions = limits.instances(id, job.task, job.args)
         if costly and partitions:
             if (own := limits.costs(id, job.task, job.args)) is None:
+                # The job's costs are invalid, and such a job needs no partition.
                 partitions = ()
             else:
                 costs[job.id] = own

@@ -1,5 +1,5 @@
 -- flags: read-only
--- Return the size of the key of each of these partitions, or false: [now, partitions].
+-- For each partition, return the size that was set for its key, or false: [now, partitions], each [name, key].
 
 local partitions = input[2]
 local sizes = {}

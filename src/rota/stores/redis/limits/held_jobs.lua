@@ -10,6 +10,7 @@ for _, field in ipairs(call('HKEYS', partition_key(partition))) do
     for _, priority in ipairs(call('ZREVRANGE', base .. ':held:priorities:' .. name, 0, limit - 1)) do
       local found = call('ZRANGE', base .. ':held:' .. priority .. ':' .. name, 0, left - 1, 'WITHSCORES')
       for at = 1, #found, 2 do
+        -- `sorts_before` expects the id under the name `head`.
         jobs[#jobs + 1] = {head = found[at], due = tonumber(found[at + 1]), priority = tonumber(priority)}
       end
       left = left - #found / 2

@@ -1,6 +1,7 @@
 -- flags: skips-transfer-lock
--- Import partition state from another store, keeping the later of two timestamps: [now, lock_id, partitions], each [name, key,
--- started, keep, closed, used]. Returns how many changed, or nil if the store does not have this lock.
+-- Import partition state from another store: [now, lock_id, partitions], each [name, key, started, keep, closed, used]. An
+-- imported timestamp replaces the stored one only if it is later. Returns how many partitions changed, or nil if `lock_id` is
+-- not the id of this store's transfer lock.
 
 local lock_id, partitions = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end

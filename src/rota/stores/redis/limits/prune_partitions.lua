@@ -1,6 +1,6 @@
 -- flags: none
--- Delete up to `limit` expired, unused partitions: [now, limit]. Returns how many were examined. A recheck time later than any
--- claim would set means that the clock was set back, so it is reset to now. Also prunes schedules and spans, to save calls.
+-- Delete up to `limit` expired, unused partitions: [now, limit]. Returns how many were examined. To save calls, the script also
+-- prunes schedules and the spans of `skipping.lua`.
 
 local RETRY_AFTER = 3600000000 -- a partition that is still in use is examined again after this long
 
@@ -13,6 +13,8 @@ for _, partition in ipairs(partitions) do
     Partitions.delete(partition)
   end
 end
+-- A recheck time that is later than any claim would set means that the clock was set back. All partitions of that limit are
+-- then made due.
 for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   if call('ZCOUNT', rechecks_key(name), string.format('%.0f', now + 2 * RECHECK_INTERVAL), '+inf') > 0 then
     Partitions.recheck_limit(name)

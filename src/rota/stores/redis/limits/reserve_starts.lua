@@ -1,9 +1,11 @@
 -- flags: none
 -- Reserve new start times for claimed jobs that missed theirs: [now, needs, sizes, overrides, horizon, costs].
 --
--- `needs` lists each job's rate partitions as [name, key]. `sizes` and `overrides` are as in `candidates`. Returns the current
--- overrides, with no changes, if they differ. Otherwise returns nil, each job's start time or false, the time, and
--- `Limits.key_sizes`.
+-- `needs` lists each job's rate partitions as [name, key]. `sizes` and `overrides` are as in `candidates.lua`. `horizon` is how
+-- far ahead a start may be reserved. `costs` has the jobs' costs by position and limit name.
+--
+-- If the stored overrides differ from `overrides`, the script changes nothing and returns the stored ones. Otherwise it returns
+-- nil, each job's start time (false if it got none), the current time, and `Limits.key_sizes`.
 
 local needs, sizes, overrides, horizon, costs = unpack(input, 2, 6)
 

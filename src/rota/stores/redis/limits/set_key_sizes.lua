@@ -1,10 +1,12 @@
 -- flags: none
--- Set or clear the sizes of keys, and recheck these partitions: [now, sizes, partitions, version]. A size is [name, key, text].
+-- Set or clear the sizes of keys, and recheck these partitions: [now, sizes, partitions, version]. A size is [name, key, text],
+-- and a nil text clears it. Setting a size makes the store require the layout `version`.
 
 local sizes, partitions, version = unpack(input, 2, 4)
 for _, size in ipairs(sizes) do
   local name, key, text = unpack(size, 1, 3)
   local partition = Partitions.name({name, key})
+  -- This range has the members that begin with the partition and NUL.
   local old = call('ZRANGEBYLEX', KEY_SIZES, '[' .. partition .. '\0', '(' .. partition .. '\1')[1]
   if old then call('ZREM', KEY_SIZES, old) end
   if text then

@@ -118,6 +118,7 @@ class RedisLimits(RedisFeature):
             for key, jobs, oldest in found:
                 before = totals.get(key, Backlog(key, 0, oldest))
                 totals[key] = Backlog(key, before.jobs + jobs, min(before.oldest, oldest))
+            # Continue in the first band that is not completely counted, after the last key that was counted in it.
             bands = bands[complete:]
             if ends_band:
                 after = ""
@@ -129,6 +130,7 @@ class RedisLimits(RedisFeature):
         client = self._ready()
         rows: list[LimitState] = []
         start = None if after is None else f"{after.name}\0{after.key}"
+        # Only partitions with a last start or a cooldown are exported. The counts follow from the jobs.
         for partition, _, _, started_at, keep_until, closed_until, used, _ in _scan(client, start):
             if len(rows) == limit:
                 break
@@ -147,7 +149,7 @@ def partition_names(client: Client) -> list[str]:
 
 
 def prune_partitions(client: Client, now: Micros | None) -> None:
-    """Delete expired, unused partitions. Those with no timestamps to keep were deleted when their last job left."""
+    """Delete expired, unused partitions. A partition without timestamps is already deleted when its last job leaves."""
     while msgpack.decode(client.run("prune_partitions", MAX_PER_SCRIPT, now=now), type=int) == MAX_PER_SCRIPT:
         pass
 
@@ -174,7 +176,10 @@ def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitStat
 
 
 def _bands(client: Client, queue: str) -> list[str]:
-    """Return the names of a queue's bands, as `prelude/turns.lua` has them."""
+    """Return the names of a queue's bands, in the form of `prelude/turns.lua`.
+
+    A queued band has the name of its waitlist's key. For a held band, the task is removed from the waitlist's key.
+    """
     bands = {key for _, key in stats.waitlists(client, "queued", [queue])}
     held = [name for name in stats.names(client, "held") if name.startswith(f"{queue}\0")]
     for _, key in stats.waitlists(client, "held", held):

@@ -28,9 +28,12 @@ from rota.stores.redis.search.stats import Group, counters, names, waitlists
 _STEP_SIZE = 500
 """Jobs examined per step."""
 _STEPS_PER_CALL = 200
-"""Steps per call, bounded because the caller is a worker's heartbeat thread. Ownership is renewed after this many steps."""
+"""The most steps in one call of `advance`, which runs in a worker's heartbeat thread.
+
+Ownership of the repair is renewed after this many steps.
+"""
 _TRIES = 3
-"""Maximum number of recounts while jobs keep changing state, and of full passes while new damage keeps appearing."""
+"""Maximum number of recounts while jobs keep changing state, and of repair rounds while new damage keeps appearing."""
 _DAY: Micros = 86_400_000_000
 
 _optional_bool = msgpack.Decoder(bool | None).decode
@@ -53,6 +56,7 @@ class Repair:
         self._client = client
         self._id = new_id()
         self._steps: Iterator[RepairProgress] | None = None
+        """The unfinished round that the next call of `advance` continues."""
         self._now: Micros | None = None
         self._lock = threading.Lock()
 
@@ -84,7 +88,8 @@ class Repair:
             self._now, self._steps = now, None
             yield from self._rounds()
         except StoreError:
-            raise  # the server is unavailable or read-only
+            # The server is unavailable or read-only, so `repair_suspend` would fail too.
+            raise
         except BaseException:  # includes the caller closing the generator
             with suppress(StoreError):
                 self._run("repair_suspend", self._id)
@@ -119,6 +124,7 @@ class Repair:
 
     def _round(self) -> Iterator[RepairProgress]:
         """Repair the jobs, the indexes and the counters once, and yield after each step."""
+        # The argument is `ended`: `False` begins or resumes a repair, and `True` ends it.
         after, seen, _, _ = _progress(self._run("repair", False))
         total = self._total()
         while True:
@@ -146,7 +152,10 @@ class Repair:
         return total
 
     def _repair_indexes(self) -> Iterator[int]:
-        """Remove stale entries from the indexes."""
+        """Remove stale entries from the indexes, and yield the approximate number of jobs that each step adds to the progress.
+
+        Only the state indexes add to the progress. The other steps yield 0.
+        """
         versions = [("ZSCAN", f"version_group:{group}") for group in names(self._client, "version_groups")]
         for kind, name in (("ZSCAN", "keyed"), ("HSCAN", "keys"), *versions):
             for _ in self._scan_index(kind, name):
@@ -160,7 +169,7 @@ class Repair:
                 yield 0
 
     def _repair_counters(self) -> Iterator[int]:
-        """Correct the job and partition counters."""
+        """Correct the job and partition counters, and yield the number of jobs that each step has counted."""
         for state in State:
             yield from self._count(state)
         for _ in self._repair_partitions():
@@ -186,7 +195,11 @@ class Repair:
             yield from (("ZSCAN", key) for _, key in waitlists(self._client, state.value, names(self._client, state.value)))
 
     def _count(self, state: State) -> Iterator[int]:
-        """Recount the jobs in a state, retrying if they change meanwhile. A later check finds any remaining error."""
+        """Recount the jobs in a state, and yield the number that each step has counted.
+
+        The recount is repeated if the counters still differ from the indexes, as happens when jobs change meanwhile. A later
+        check finds any error that remains after `_TRIES` recounts.
+        """
         for _ in range(_TRIES):
             stored, began = counters(self._client, self._now)
             before = {group: number for group, number in stored.items() if group.state is state}
@@ -214,6 +227,7 @@ class Repair:
         waitlist_names = names(self._client, state.value) if state in (State.QUEUED, State.HELD) else []
         if max(counter_count, len(groups), len(waitlist_names)) <= _STEP_SIZE:
             return _number(self._run("repair_counts", state.value, groups))
+        # The rest applies the rule of `repair_counts.lua` in several calls. For `None`, `index_sizes` counts the whole state.
         batches: Sequence[list[str] | None] = list(batched(waitlist_names, _STEP_SIZE)) or [None]
         indexed = sum(_number(self._run("index_sizes", state.value, batch)) for batch in batches)
         current, _ = counters(self._client, self._now)
@@ -227,8 +241,10 @@ class Repair:
         return abs(wanted - indexed)
 
     def _repair_partitions(self) -> Iterator[None]:
+        """Recompute the held counts of all partitions and then their running counts, and yield after each step."""
         holding: dict[str, list[str]] = {partition: [] for partition in partition_names(self._client)}
         for name in names(self._client, "held"):
+            # The name of a held waitlist is queue, task and partition, joined by NUL.
             _, _, partition = name.split("\0", 2)
             holding.setdefault(partition, []).append(name)
         for batch in batched(holding.items(), _STEP_SIZE):

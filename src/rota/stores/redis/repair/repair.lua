@@ -1,7 +1,10 @@
 -- flags: none
--- Begin or end a repair: [now, ended]. A repair that begins soon after an interrupted one resumes at its position, unless there
--- is newer damage. Returns the id to continue after (nil to start over), and the numbers of intact, missing and reindexed jobs
--- so far. Ending stores the result for health reports; damage that occurred during the repair stays marked.
+-- Begin a repair, or end it if `ended` is true: [now, ended]. `prelude/repair.lua` describes the fields of DAMAGE.
+--
+-- A repair that begins soon after an interrupted one resumes at the stored position, unless there is newer damage. Ending a
+-- repair stores its result for health reports. Damage that occurred during the repair stays marked.
+--
+-- Returns the id to continue after (nil to start over), and the numbers of existing, missing and reindexed jobs so far.
 
 local ended = input[2]
 local RESUME_WINDOW = 3600000000 -- how long an interrupted repair can be resumed
@@ -19,6 +22,7 @@ if ended then
   call('HDEL', DAMAGE, 'mender', 'seen', 'began')
   clear_progress()
 else
+  -- Give a new lease to each registered worker whose lease is missing.
   for _, worker in ipairs(call('HKEYS', WORKERS)) do
     if not call('ZSCORE', LEASES, worker) then
       call('ZADD', LEASES, now + cmsgpack.unpack(call('HGET', WORKERS, worker))[LEASE], worker)

@@ -1,12 +1,16 @@
 -- flags: none
 -- Run a quick check for missing keys, and choose the process that repairs them: [now, repairer]. Returns true if this process
 -- should repair, false if there is no damage, and nil if another process that was seen recently is repairing.
+-- `prelude/repair.lua` describes the fields of DAMAGE.
+--
+-- A check that would have to read too much (see MAX_CHECKED) is skipped and counts as passed.
 
 local repairer = input[2]
 local STATES = {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}
 local MAX_CHECKED = 500 -- waitlist names, partitions and running jobs are verified only up to this many
 local SAMPLE = 100 -- jobs sampled to check that they exist and are indexed
-local REPAIRER_TIMEOUT, DAY = 180000000, 86400000000 -- the second is how long a repair is reported
+-- Another process takes over once the repairer has not been seen for REPAIRER_TIMEOUT. A finished repair is reported for a DAY.
+local REPAIRER_TIMEOUT, DAY = 180000000, 86400000000
 
 -- Return whether the counters match the sizes of the indexes.
 local function counts_match()
@@ -17,6 +21,7 @@ local function counts_match()
   end
   local numbers, sums, total = call('HGETALL', COUNTS), {}, 0
   for at = 1, #numbers, 2 do
+    -- A counter's name is queue, task and state, joined by NUL. The pattern takes the part after the last NUL.
     local state, size = numbers[at]:match('(%Z*)$'), tonumber(numbers[at + 1])
     sums[state] = (sums[state] or 0) + size
     total = total + size
@@ -27,6 +32,7 @@ local function counts_match()
   return total == call('ZCARD', ALL)
 end
 
+-- Return whether each of SAMPLE consecutive jobs exists and is in its indexes.
 local function sample_is_intact()
   local size = call('ZCARD', ALL)
   if size == 0 then return true end
@@ -60,6 +66,7 @@ local function partitions_match()
   for _, partition in ipairs(call('ZRANGE', PARTITIONS, 0, -1)) do
     local status = Partitions.read(partition)
     if status.running ~= (taken[partition] or 0) then return false end
+    -- A partition that holds jobs must be scheduled for a recheck.
     if status.held > 0 and not (status.recheck_at and call('SISMEMBER', HOLDING_LIMITS, status.name) == 1) then return false end
     taken[partition] = nil
     held = held + status.held

@@ -4,8 +4,11 @@
 
 local kind, name, cursor, scan_count = unpack(input, 2, 5)
 local key = base .. ':' .. name
+-- `worker` is set only if the index is a worker's running hash, and `group` only if it is a version group.
 local worker, group = name:match('^running:(.*)$'), name:match('^version_group:(.*)$')
 
+-- Return the job id of an entry. In KEY_INDEX it follows the member's last NUL, and in UNIQUE_KEYS it is the field's value. In
+-- any other index the member is the id.
 local function id_of(member, value)
   if key == KEY_INDEX then return member:match('(%Z*)$') end
   return key == UNIQUE_KEYS and value or member
@@ -31,6 +34,7 @@ local function remove_entry(id, member, job)
   end
 end
 
+-- `members` is a flat list in which each member is followed by its score or value.
 local next_cursor, members = unpack(call(kind, key, cursor, 'COUNT', scan_count))
 local ids = {}
 for at = 1, #members, 2 do ids[#ids + 1] = id_of(members[at], members[at + 1]) end

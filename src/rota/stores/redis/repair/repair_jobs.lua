@@ -1,11 +1,13 @@
 -- flags: none
--- Examine jobs in id order and add each to the indexes that lack it: [now, after, scan_count], starting after `after` if it is
--- not nil. Ids without a job are removed. The position is stored so that another process can resume. Returns the id to continue
--- after, nil at the end.
+-- Examine jobs in id order and add each to the indexes that lack it: [now, after, scan_count]. The scan starts after the id
+-- `after`, unless that is nil. Ids without a job are removed. Returns the id to continue after, or nil at the end.
+--
+-- The position is stored in DAMAGE, so that another process can resume. `prelude/repair.lua` describes its fields.
 
 local after, scan_count = input[2], input[3]
 local GRACE_LEASE = 60000000 -- the lease given to an unknown worker
 
+-- The number of jobs that were put back into their state index.
 local found = 0
 
 -- A worker with a running job must have a lease, unless it was imported and has yet to register.
@@ -14,6 +16,7 @@ local function repair_lease(worker)
   call('ZADD', LEASES, now + GRACE_LEASE, worker)
 end
 
+-- Add a job to its state index, and to the indexes of turns, versions, expiry times, batches and unique keys where it belongs.
 local function repair_job(id, job, packed)
   local key, state = state_index(job), job[STATE]
   if state == 'running' then repair_lease(job[WORKER]) end
@@ -27,6 +30,7 @@ local function repair_job(id, job, packed)
   end
   if job[FAIR] and (state == 'queued' or state == 'held') then Turns.join(Turns.band(job), job[FAIR], job[DUE], id) end
   if not is_in_waiting_indexes(id, job) then
+    -- `true` means that the job is waiting, so it is added to its version group.
     if job[TASK_VERSION] then index_version(id, job, true) end
     if job[EXPIRES] then add(EXPIRING, job[EXPIRES], id) end
     if job[BATCH] then add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id) end
@@ -53,6 +57,8 @@ for _, id in ipairs(ids) do
   end
 end
 flush()
+-- `state_index` has entered the waitlist of every queued or held job in `waitlists`, through `waitlist_key`. Register each
+-- waitlist again in the sets of priorities and names, which may have been deleted too.
 for key, each in pairs(waitlists) do
   if call('EXISTS', key) == 1 then
     call('ZADD', base .. ':' .. each.kind .. ':priorities:' .. each.name, each.priority, each.priority)

@@ -1,6 +1,6 @@
 -- flags: none
--- Recompute the held counts of partitions: [now, partitions], each [partition, names] with the names of the waitlists that may
--- contain its jobs. Partitions that hold jobs are scheduled for a recheck.
+-- Recompute the held counts of partitions: [now, partitions]. Each entry is [partition, names], where `names` are the waitlists
+-- that may contain the partition's jobs. Partitions that hold jobs are scheduled for a recheck.
 
 local partitions = input[2]
 for _, each in ipairs(partitions) do
@@ -10,6 +10,7 @@ for _, each in ipairs(partitions) do
   local held, sum = {}, 0
   for _, name in ipairs(names) do
     local total = waitlist_length('held', name)
+    -- A waitlist's name is queue, task and partition, joined by NUL. The queue and task are the field of its held count.
     local queue_and_task = name:sub(1, -#partition - 2)
     if total > 0 then held[queue_and_task] = total end
     sum = sum + total

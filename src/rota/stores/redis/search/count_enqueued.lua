@@ -1,10 +1,11 @@
 -- flags: read-only
--- Count the jobs enqueued within the last `duration`, by queue: [now, duration, after, scan_count]. Examines `scan_count` ids
--- after `after`. If that is empty, starts five seconds before the window to allow for clock skew: an id begins with its
--- creation time in milliseconds. Returns the id to continue after (nil at the end) and the counts.
+-- Count the jobs enqueued within the last `duration`, by queue: [now, duration, after, scan_count]. Examines the `scan_count`
+-- ids that follow the id `after`, which is empty in the first call. Returns the id to continue after (nil at the end) and the
+-- counts as [queue, jobs].
 
 local duration, after, scan_count = unpack(input, 2, 4)
 if after == '' then
+  -- An id begins with its creation time in milliseconds. Start five seconds before the window, to allow for clock skew.
   local created = math.max(0, math.floor((now - duration) / 1000) - 5000)
   -- The twelve hexadecimal digits are formatted in two parts, because `%x` may take only 32 bits.
   after = string.format('%07x%05x', math.floor(created / 2 ^ 20), created % 2 ^ 20)

@@ -1,7 +1,9 @@
 -- flags: read-only
 -- Count the jobs that recently reached a final state, by queue and worker: [now, state, duration, from, offset, scan_count].
--- Examines `scan_count` jobs that finished at or after `from` (if not nil), skipping the first `offset`. Returns the last
--- finish time and the number of jobs examined with that time (both nil at the end), and the counts as [queue, worker, jobs].
+--
+-- Examines `scan_count` jobs that finished at or after `from`, skipping the first `offset` of them. If `from` is nil, the scan
+-- starts `duration` ago. Returns the `from` and `offset` for the next call (both nil at the end), and the counts as [queue,
+-- worker, jobs]. The next `from` is the last finish time, and the next `offset` is the number of examined jobs with that time.
 
 local state, duration, from, offset, scan_count = unpack(input, 2, 6)
 local key = finished_key(state)

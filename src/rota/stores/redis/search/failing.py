@@ -1,4 +1,7 @@
-"""Reads the failed jobs in Redis, and those that wait for a retry. The latter have no index, so their reads are bounded."""
+"""Reads the failed jobs in Redis, and the jobs that wait for a retry.
+
+Retrying jobs have no index of their own, so a search for them examines a bounded number of waiting jobs.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,9 @@ from rota.stores.redis.records import canonical_id
 from rota.stores.redis.search.reads import index_pages
 
 _MAX_EXAMINED = 50_000
-"""The most scheduled jobs, and the most due ones, that are examined for the retrying jobs of certain tasks."""
+"""`retrying_of` examines at most this many scheduled jobs, and at most this many queued or held jobs."""
 _MAX_BYTES = 4 * MAX_ERROR_LENGTH
+"""How much of a reason the scripts return. They count bytes, and a character has up to four."""
 
 _reply = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
 
@@ -34,6 +38,7 @@ def failures(client: Client, limit: int) -> list[FailedJob]:
 
 
 def failures_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
+    """Return the latest `each` failed jobs of every task. Each page asks only for the tasks that still have too few."""
     found: dict[str, FailedJob] = {}
     counts: Counter[str] = Counter()
     offset = 0
@@ -59,8 +64,9 @@ def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: i
 
 
 def _retrying(client: Client, most: int, queue: str | None, *selection: object) -> tuple[list[FailedJob], bool]:
-    """Return the retrying jobs among the first `most` scheduled and due jobs, and whether no job was left unexamined.
+    """Return the retrying jobs, and whether every waiting job was examined.
 
+    This examines the first `most` scheduled jobs, and the first `most` queued or held jobs of `queue` (`None`: of all queues).
     `selection` is the optional `tasks` and `queue` of `retrying.lua`.
     """
     ids: set[str] = set()

@@ -1,7 +1,7 @@
 -- flags: read-only
--- Return one page of the most recently failed jobs: [now, offset, scan_count, max_bytes, tasks, queue], of which the last two
--- may be nil. Returns the number of ids examined and rows of
--- [id, task, queue, finish time, exception type, first `max_bytes` of the reason].
+-- Return one page of the most recently failed jobs: [now, offset, scan_count, max_bytes, tasks, queue]. The set `tasks` and the
+-- `queue` select jobs as in `is_selected`, and may be nil. Returns the number of ids examined and rows of [id, task, queue,
+-- finish time, exception type, first `max_bytes` of the reason].
 
 local offset, scan_count, max_bytes, tasks, queue = unpack(input, 2, 6)
 local ids = call('ZREVRANGE', finished_key('failed'), offset, offset + scan_count - 1)

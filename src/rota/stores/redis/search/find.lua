@@ -7,7 +7,8 @@
 local filter, before, scan_count, limit, max_bytes, preview_bytes = unpack(input, 2, 7)
 local _, _, task, key = unpack(filter, 1, 4)
 
--- Add the debounced jobs that a worker of 0.6.0 has claimed, and so removed from the key index, unless they have succeeded.
+-- Add the jobs in the key's debounce set to `ids`, and keep the newest `scan_count`. A worker of release 0.6.0 removes a
+-- debounced job from the key index when it claims the job. The debounce set still has such a job, unless the job has succeeded.
 local function with_debounced(ids)
   local is_listed = {}
   for _, id in ipairs(ids) do is_listed[id] = true end
@@ -24,6 +25,7 @@ local index, prefix = ALL, ''
 local newest, oldest = '+', '-'
 if key then
   index, prefix = KEY_INDEX, key_member(key, '')
+  -- These bounds enclose the members that begin with the key and NUL.
   newest, oldest = '(' .. key .. '\1', '[' .. prefix
 end
 if before then newest = '(' .. prefix .. before end
@@ -47,5 +49,6 @@ for _, id in ipairs(ids) do
   scanned_count = scanned_count + 1
   if #reply == limit or bytes > max_bytes then break end
 end
+-- The scan is complete if the page was not full and all of its ids were examined.
 if scanned_count == #ids and #ids < scan_count then last = nil end
 return done(array(3) .. pack(scanned_count, last) .. list(reply))

@@ -62,6 +62,7 @@ def find(client: Client, which: Filter, limit: int, before: str | None, cut: int
     if limit <= 0:
         return []
     start = None if before is None else records.compact_id(before)
+    # Every job matches an empty filter, and for a unique key `find.lua` scans the key index. Neither needs the state indexes.
     if which.key is not None or which == Filter():
         return _scan(client, which, limit, start, cut).rows
     indexed = _find_by_state(client, which, limit, start, cut)
@@ -69,6 +70,7 @@ def find(client: Client, which: Filter, limit: int, before: str | None, cut: int
         return indexed.rows
     if start is None and indexed.matching is not None and which.worker is None:
         limit = min(limit, indexed.matching)  # avoids scanning for more jobs than exist
+    # `_scan_by_state` handles exactly one state, which must not be `held`. The choice below also needs the size of its index.
     if indexed.size is None or len(which.states) != 1 or State.HELD in which.states:
         return _scan(client, which, limit, start, cut).rows
     # Scan all jobs for about as long as a scan of the state's index would take, and then change to that index.
@@ -99,6 +101,7 @@ def _scan(
     """Scan jobs, newest first, until `limit` match or about `max_scanned` have been examined."""
     rows: list[JobRow] = []
     scanned = 0
+    # Without a filter every job matches, so a step examines only as many as are wanted. With a filter, the steps grow.
     step = limit if which == Filter() else max(limit, _MIN_STEP)
     while True:
         scan_count = min(step, MAX_PER_SCRIPT)
@@ -132,7 +135,10 @@ def _find_by_state(client: Client, which: Filter, limit: int, before: str | None
 
 
 def _scan_by_state(client: Client, which: Filter, limit: int, before: str, cut: int | None) -> list[JobRow]:
-    """Scan one state's indexes in steps. A job that no longer matches is replaced by the next one."""
+    """Scan one state's indexes in steps for the newest matching ids, and then read those jobs.
+
+    If some jobs no longer match when they are read, the scan is repeated for older ids to replace them.
+    """
     rows: list[JobRow] = []
     while len(rows) < limit:
         wanted = limit - len(rows)
@@ -147,18 +153,23 @@ def _scan_by_state(client: Client, which: Filter, limit: int, before: str, cut: 
 
 
 def _newest(client: Client, which: Filter, limit: int, before: str) -> list[str]:
-    """Return the newest ids before `before` among the jobs in one state."""
+    """Return the newest `limit` matching ids before `before`, among the jobs in the filter's one state.
+
+    The indexes are not in id order, so they are scanned completely.
+    """
     [state] = which.states
     kind = "HSCAN" if state is State.RUNNING else "ZSCAN"
     kept: list[str] = []
     floor: str | None = None
     for keys in batched(_indexes(client, which)):
+        # The position in `keys` at which the script continues. Lua counts from one.
         at: int | None = 1
         cursor = "0"
         while at is not None:
             at, cursor, ids = _scan_reply(client.run("scan_by_state", _filter(which), kind, keys, at, cursor, before, floor))
             kept += ids
             if len(kept) >= 2 * limit + MAX_PER_SCRIPT:
+                # Keep only the newest ids. No id below `floor` can be in the result, so the script leaves those out.
                 kept = nlargest(limit, set(kept))
                 floor = kept[-1]
     return nlargest(limit, set(kept))

@@ -2,10 +2,12 @@
 -- Find the newest jobs that match a filter through the state indexes: [now, filter, before, limit, max_ids, groups, max_bytes,
 -- preview_bytes].
 --
--- The counters, which are read if there are at most `groups`, show which states have matching jobs. All those indexes are read
--- in one step, so a job cannot be missed by changing state. Returns the jobs (nil if the indexes hold more than `max_ids`);
--- whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key and worker; and the number of ids in
--- the indexes.
+-- The job counters show which states have matching jobs. The indexes of all those states are read in this one call, so a job
+-- cannot be missed by changing state. The script gives up if there are more than `groups` counters, or if the indexes hold more
+-- than `max_ids` ids.
+--
+-- Returns the jobs (nil if it gave up); whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key
+-- and worker; and the number of ids in the indexes. The last two are nil if there were too many counters.
 
 local FETCH_BATCH = 100
 
@@ -16,10 +18,12 @@ for _, state in ipairs(states or {'scheduled', 'queued', 'held', 'running', 'suc
   requested[state] = {}
 end
 
--- For each requested state, sum the jobs in matching groups (`matching`) and all jobs in the same indexes (`size`).
+-- For each requested state, count the jobs of the filter's queue and task (`entry.matching`) and all jobs in the indexes that
+-- would be read (`entry.size`). Then add up both numbers, in `matched` and `size`, over the states that have matching jobs.
 local function sum_counters()
   local numbers = call('HGETALL', COUNTS)
   for at = 1, #numbers, 2 do
+    -- A counter's name is queue, task and state, joined by NUL (`%z`).
     local each_queue, each_task, state = numbers[at]:match('^(%Z*)%z(%Z*)%z(%Z*)$')
     local number, entry = tonumber(numbers[at + 1]), requested[state]
     if entry then
@@ -62,6 +66,7 @@ local function take_state(state)
   end
 end
 
+-- One worker's running jobs are in a single hash, so that search needs no counters.
 if worker and states and #states == 1 and states[1] == 'running' then
   take(call('HKEYS', running_key(worker)))
 elseif call('HLEN', COUNTS) > groups then

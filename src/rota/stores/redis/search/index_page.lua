@@ -1,7 +1,7 @@
 -- flags: read-only
--- Read the ids in one page of a sorted index: [now, key, score, id, count]. The page starts after the entry with this id and
--- score (nil to start). If that entry has moved, entries with the same score are read again, so none is missed. Returns the ids
--- and the score of the last.
+-- Read the ids in one page of a sorted index: [now, name, score, id, page_size]. The page starts after the entry with this id
+-- and score, or at the beginning if they are nil. If that entry has moved or is gone, the page starts at the first entry with
+-- that score, so entries may be repeated but none is missed. Returns the ids and the score of the last id.
 
 local name, score, id, page_size = unpack(input, 2, 5)
 local key = base .. ':' .. name

@@ -1,8 +1,10 @@
 -- flags: read-only
--- Scan indexes that are sorted by due time: [now, scans], where a scan is [key, id, due, count] and examines `count` jobs after
--- the one with that id and due time (nil to start). For each scan, returns the id and due time of the last job examined (nil at
--- the end), and the earliest due time seen for each queue and task as [queue, task, due]. A fifth value starts the scan
--- that many jobs before the end of the index instead.
+-- Scan indexes that are sorted by due time: [now, scans]. A scan is [name, id, due, total, from_end]. It examines `total` jobs
+-- of the named index, after the job with this id and due time, or from the beginning if the id is nil. If `from_end` is given,
+-- the scan instead starts that many jobs before the end of the index.
+--
+-- For each scan, returns the id and the due time of the last job examined (nil at the end of the index), and the earliest due
+-- time seen for each queue and task as [queue, task, due].
 
 local scans = input[2]
 
@@ -13,6 +15,7 @@ local function offset_of(key, id, due)
   return rank and rank + 1 or call('ZCOUNT', key, '-inf', exclusive_bound(due))
 end
 
+-- `steps` has each scan's page, as a flat list of ids and due times.
 local steps, ids = {}, {}
 for number, scan in ipairs(scans) do
   local name, id, due, total, from_end = unpack(scan, 1, 5)

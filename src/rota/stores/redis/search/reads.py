@@ -27,6 +27,7 @@ _scanned = msgpack.Decoder(tuple[list[str], list[str]]).decode
 _scheduled = msgpack.Decoder(list[tuple[str, str, bool]]).decode
 _text_reply = msgpack.Decoder(tuple[int, int, str | None, list[str]]).decode
 _PUNCTUATION = re.compile(r"[][^$()%.*+?-]")
+"""The characters that are special in a Lua pattern, where `%` escapes them."""
 _index_page = msgpack.Decoder(tuple[list[str], str | None]).decode
 _ids = msgpack.Decoder(list[str]).decode
 
@@ -34,7 +35,11 @@ _ids = msgpack.Decoder(list[str]).decode
 def scan(
     client: Client, which: Filter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[tuple[list[str], set[str]]]:
-    """Yield batches of ids and those that match. Scans all jobs while many match, then changes to the state indexes."""
+    """Yield each batch of examined ids, with the set of ids in it that match.
+
+    The scan goes through all jobs while many of them match. After the first batch with few matches, it changes to the state
+    indexes, unless those are too large.
+    """
     argument = _argument(which, attempted)
     step = _FIRST_STEP
     may_use_indexes = which != Filter()
@@ -68,12 +73,14 @@ def scan_text(
         taken, examined, before, ids = _text_reply(reply)
         if before is not None:
             yield ScanStep(list(map(canonical_id, ids)), examined, canonical_id(before))
+        # The scan is complete if the last page was not full and the script did not stop early in it.
         if examined == taken < MAX_PER_SCRIPT:
             return
         ids_left = ids_left[examined:]
 
 
 def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+    """Yield the due time and id of each scheduled job after the position `after`, and whether the job matches the filter."""
     score = id = None
     if after is not None:
         after_due, after_id = after
@@ -96,14 +103,17 @@ def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:
 
 
 def _lua_pattern(pattern: TextPattern) -> tuple[str, bool]:
-    """Return a pattern, and whether it is plain text."""
+    """Return the pattern for Lua's `string.find`, and whether it is plain text, which has no alternatives for any character."""
     if all(len(each) == 1 for each in pattern):
         return "".join(pattern), True
     return "".join(_any_of(each) if len(each) > 1 else _PUNCTUATION.sub(r"%\g<0>", each) for each in pattern), False
 
 
 def _any_of(letters: str) -> str:
-    """Return a Lua pattern for one of these letters. A Lua class matches one byte, so it is repeated for longer letters."""
+    """Return a Lua pattern for one of these letters.
+
+    A Lua character class matches one byte, so the class is repeated for letters that have several bytes in UTF-8.
+    """
     shortest, *_, longest = sorted(len(each.encode()) for each in letters)
     return f"[{letters}]" * shortest + f"[{letters}]?" * (longest - shortest)
 
@@ -127,6 +137,7 @@ def _indexed_states(client: Client, which: Filter) -> list[State] | None:
     }
     if not FINAL.issuperset(found):  # a job may move between unfinished states while the indexes are read
         found.update(state for state in wanted if state not in FINAL)
+    # Only the queued jobs are counted by queue. For other states, the jobs of all queues count.
     size = sum(
         jobs
         for (queue, _, state), jobs in stored.items()
@@ -136,6 +147,7 @@ def _indexed_states(client: Client, which: Filter) -> list[State] | None:
 
 
 def index_pages(client: Client, states: Iterable[State], queue: str | None) -> Iterator[list[str]]:
+    """Yield pages of the ids in the indexes of these states. `queue` restricts only the queued and held jobs."""
     for state in states:
         if state is State.RUNNING:
             for worker in _ids(client.run("worker_ids")):

@@ -1,5 +1,6 @@
 -- flags: read-only
--- Return those of these jobs that wait after a failed attempt: [now, ids, max_bytes, tasks, queue]. See `failures`.
+-- Return the jobs among `ids` that wait after a failed attempt: [now, ids, max_bytes, tasks, queue]. The other arguments and
+-- the reply are as in `failures.lua`, except that a row's time is the end of the failed attempt.
 
 local ids, max_bytes, tasks, queue = unpack(input, 2, 5)
 

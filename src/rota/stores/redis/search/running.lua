@@ -1,6 +1,7 @@
 -- flags: read-only
--- Summarize the running jobs of these workers: [now, workers, max_jobs]. Starts on no further worker after `max_jobs` jobs.
--- Returns the number of workers covered, and rows of [worker, queue, task, jobs, earliest due time].
+-- Summarize the running jobs of these workers: [now, workers, max_jobs]. A worker's jobs are always read together, and the
+-- remaining workers are left out once more than `max_jobs` jobs have been read. Returns the number of workers covered, and rows
+-- of [worker, queue, task, jobs, earliest due time].
 
 local workers, max_jobs = input[2], input[3]
 local reply, scanned_count, covered = {}, 0, 0

@@ -1,6 +1,7 @@
 -- flags: read-only
--- Examine jobs: [now, filter, start, scan_count, ids, oldest_first]. Takes the given ids, or else the next `scan_count` ids
--- after `start` (if not nil) in that direction. Returns the ids examined and those that match the filter.
+-- Test jobs against a filter: [now, filter, start, scan_count, ids, oldest_first]. Examines the given `ids`, or else the
+-- `scan_count` jobs that follow the id `start` (nil to begin). The order is newest first, unless `oldest_first` is set, which
+-- must not be combined with `ids`. Returns the ids examined and the ids that match.
 
 local filter, start, scan_count, ids, oldest_first = unpack(input, 2, 6)
 if oldest_first then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end

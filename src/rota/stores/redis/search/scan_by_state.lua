@@ -20,6 +20,7 @@ repeat
 until scanned_count >= SCAN_STEP or at > #keys
 
 local found = ids
+-- The index implies the state, so the jobs are read only if the filter tests more than that.
 if queue or task or worker then
   local matches = matching(filter)
   found = {}

@@ -1,6 +1,7 @@
 -- flags: read-only
--- Examine the next scheduled jobs: [now, filter, due, id, count]. They start after this id and due time (nil to start), as in
--- `index_page`. Returns [due, id, whether it matches the filter] for each.
+-- Examine the next `count` scheduled jobs: [now, filter, due, id, count]. They follow the job with this id and due time (nil to
+-- start). If that job has moved or is gone, the jobs with its due time are examined again. Returns [due, id, whether it matches
+-- the filter] for each job.
 
 local filter, due, id, count = unpack(input, 2, 5)
 local from = 0

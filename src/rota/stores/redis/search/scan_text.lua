@@ -1,7 +1,8 @@
 -- flags: read-only
--- Examine the texts of jobs: [now, filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped]. Takes its ids as
--- `scan` does. Each pattern is [Lua pattern, whether it is plain text]. Returns how many ids it has taken, how many of them it
--- has examined, the last of those, and the ones that may match. It stops early after large texts.
+-- Search the texts of jobs: [now, filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped]. The jobs are chosen
+-- as in `scan.lua`. Each pattern is [Lua pattern, whether it is plain text]. The search stops early after MAX_TEXT_BYTES.
+--
+-- Returns the number of ids chosen, the number of ids examined, the last id examined, and the ids of the jobs that may match.
 
 local MAX_TEXT_BYTES = 500000
 
@@ -11,7 +12,8 @@ ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LI
 local matches = matching(filter)
 local found, examined, bytes = {}, 0, 0
 
--- Return what a search reads of a job outside its packed form.
+-- Return the searchable texts that are not in a job's packed form: its last exception type, and the fields that are stored out
+-- of line, which have the value `true`.
 local function other_texts(id, packed)
   local _, claims = plain_header(packed)
   if claims == 0 then return '' end -- a plain job that was never claimed has no other texts
@@ -22,7 +24,8 @@ local function other_texts(id, packed)
   return job[REASON] and text .. '\0' .. last_error_type(id) or text
 end
 
--- Whether a text has every pattern. With `keeps_escaped`, a text with a Unicode escape passes too, since that may hide a match.
+-- Whether a text contains every pattern. With `keeps_escaped`, a text with a Unicode escape passes too, because the escape may
+-- stand for a character of a pattern.
 local function may_match(text)
   for _, each in ipairs(patterns) do
     local pattern, is_plain_text = each[1], each[2]

@@ -19,7 +19,7 @@ from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 _COUNTERS_PER_CALL = 2 * MAX_PER_SCRIPT
 """Counters read per script call."""
 _FIRST_STEP = 20
-"""Jobs examined first if there are several tasks, which usually finds one job of each."""
+"""Jobs examined in the first step of a search for several tasks. That many usually include a job of each task."""
 _STEP_GROWTH = 8
 """The factor by which each further step grows."""
 _MAX_SCANNED = 100 * MAX_PER_SCRIPT
@@ -27,6 +27,7 @@ _MAX_SCANNED = 100 * MAX_PER_SCRIPT
 _SCANS_PER_CALL = 200
 """Maximum number of indexes that one script call scans."""
 _SOONEST: Micros = -(2**62)
+"""The due time of a cursor that has not moved yet. It is earlier than that of any job."""
 
 
 _counts = msgpack.Decoder(tuple[str, list[str], Micros]).decode
@@ -59,7 +60,10 @@ class RunningGroup(NamedTuple):
 
 
 def with_oldest(client: Client, stored: Mapping[Group, int], now: Micros, max_scanned: int = _MAX_SCANNED) -> list[Count]:
-    """Return these counters with the oldest due time of each, examining about `max_scanned` jobs from each end at most."""
+    """Return these counters, each with the oldest due time of its jobs.
+
+    The search examines at most about `max_scanned` jobs from the start of the indexes, and as many again from their end.
+    """
     dues = first_dues(client, stored, now, by_task=True, max_scanned=max_scanned)
     if any(group.state is State.RUNNING for group in stored):
         for each in running(client):
@@ -113,7 +117,7 @@ def counters(client: Client, now: Micros | None = None) -> tuple[dict[Group, int
 
 
 class Cursor(Struct):
-    """A position in an index that is sorted by due time."""
+    """A position in an index that is sorted by due time: the last job examined, or `id=None` before the first step."""
 
     key: str
     id: str | None = None
@@ -125,6 +129,7 @@ class Search(Struct):
 
     state: State
     wanted: set[Group] = set()
+    """The groups to find. `dues` has the earliest due time seen so far for each of them."""
     cursors: list[Cursor] = []
     step: int = 1
     """The number of jobs to examine in the next step."""
@@ -159,7 +164,10 @@ class Search(Struct):
         return any(self.state is not State.SCHEDULED or cursor.due <= now for cursor in self.cursors)
 
     def found(self) -> dict[Group, Micros]:
-        """Return each group's oldest due time. For a group that was not found, the scan position is a lower bound."""
+        """Return each group's oldest due time.
+
+        A group that was not found gets the earliest due time at which a cursor stopped, which is a lower bound.
+        """
         reached = min((cursor.due for cursor in self.cursors if cursor.id is not None), default=None)
         return self.dues if reached is None else dict.fromkeys(self.wanted, reached) | self.dues
 
@@ -167,7 +175,10 @@ class Search(Struct):
 def first_dues(
     client: Client, groups: Iterable[Group], now: Micros, by_task: bool, max_scanned: int = _MAX_SCANNED
 ) -> dict[Group, Micros]:
-    """Return the oldest due time of each group, except running ones. Without `by_task`, a group is a queue and a state."""
+    """Return the oldest due time of each group, except running ones.
+
+    Without `by_task`, a group stands for all tasks of a queue and state, and its `task` must be empty.
+    """
     searches = _searches(client, groups)
     scanned = 0
     while scanned < max_scanned:
@@ -182,7 +193,8 @@ def first_dues(
     dues: dict[Group, Micros] = {}
     for search in searches.values():
         dues |= search.found()
-    # The scan position would give a group that was not found the age of the backlog before it.
+    # A group that was not found has the scan position as its due time, so it would seem as old as the backlog ahead of it. Look
+    # for such groups at the end of their indexes.
     cut_off = [search for search in searches.values() if search.may_miss_due_jobs(now)]
     for search in cut_off:
         dues |= _search_from_end(client, search, by_task, max_scanned // len(cut_off))
@@ -203,9 +215,10 @@ def _advance(client: Client, scans: Sequence[tuple[Search, Cursor]], by_task: bo
 
 
 def _search_from_end(client: Client, search: Search, by_task: bool, max_scanned: int) -> dict[Group, Micros]:
-    """Return a due time for each group that the search has not found, which never overstates the group's wait.
+    """Return a due time for each group that the search has not found. The time never overstates how long the group has waited.
 
-    The time is exact if all of the group's jobs are among the last of their indexes.
+    This reads the last jobs of each index, `max_scanned` in all. The time is exact if all of the group's jobs are among those.
+    A group that is not found there either gets the latest due time at which one of these reads began.
     """
     missing = search.wanted - search.dues.keys()
     depth = max(1, max_scanned // len(search.cursors))
@@ -240,6 +253,7 @@ def _searches(client: Client, groups: Iterable[Group]) -> Mapping[tuple[State, s
                 search.cursors.append(Cursor(key))
     for (state, _), search in searches.items():
         if state in FINAL:
+            # These indexes are sorted by finish time and need only an approximate result, so the search ends early.
             search.left = _FIRST_STEP
             search.cursors.append(Cursor(f"finished:{state.value}"))
         elif state is State.SCHEDULED:
@@ -272,6 +286,7 @@ def throughput(client: Client, window: Micros, now: Micros | None) -> list[Throu
     """`Store.flow`."""
     finished: Counter[tuple[str, str | None, State]] = Counter()
     for state in sorted(FINAL):
+        # Each call returns the `at` and `offset` at which the next call continues. Both are `None` at the end.
         at: Micros | None = None
         offset: int | None = 0
         while offset is not None:

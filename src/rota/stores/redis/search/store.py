@@ -46,10 +46,12 @@ class RedisSearch(RedisFeature):
         waiting: dict[Group, int] = {}
         for (queue, _, state), number in stored.items():
             if state not in FINAL and state is not State.RUNNING:
+                # The empty task stands for all tasks of the queue.
                 group = Group(queue, "", state)
                 waiting[group] = waiting.get(group, 0) + number
         dues = first_dues(client, waiting, now, by_task=False)
         rows = [Unfinished(group.queue, group.state, None, number, dues.get(group, now)) for group, number in waiting.items()]
+        # The running jobs by queue and worker. The name does not refer to the state `held`.
         held: dict[tuple[str, str], list[RunningGroup]] = {}
         for each in running(client):
             held.setdefault((each.queue, each.worker), []).append(each)
@@ -97,8 +99,12 @@ class RedisSearch(RedisFeature):
         return reads.scan_text(self._ready(), which, text, start and records.compact_id(start), oldest_first, attempted)
 
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-        """Search the text of all jobs. An index would lack those that processes of the last release enqueue or hand over."""
+        """Search the text of the jobs for this owner.
+
+        There is no index of owners. It would lack the jobs that processes of the previous release enqueue or hand over.
+        """
         member = OWNER.add(None, owner)[1:-1]  # the owner's entry in a context, without the braces of the JSON object
+        # One pattern, in which each character stands only for itself.
         return self.scan_text(which, TextFilter((tuple(member),), keeps_escaped=False), before)
 
     def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
@@ -125,9 +131,14 @@ class RedisSearch(RedisFeature):
 
 
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:
-    """Count the due jobs of each group. Those beyond `_MAX_COUNTED` are attributed in proportion to the unexamined jobs."""
+    """Count the scheduled jobs of each group that are due.
+
+    At most `_MAX_COUNTED` due jobs are examined. The remaining due jobs are divided among the groups, in proportion to each
+    group's number of unexamined jobs.
+    """
     counted: Counter[tuple[str, str, State]] = Counter()
     total = offset = 0
+    # `total` is the number of due jobs in all groups. It is unknown until the first call has returned.
     while scheduled and (offset == 0 or offset < min(total, _MAX_COUNTED)):
         total, rows = _overdue(client.run("count_overdue", offset, MAX_PER_SCRIPT, now=now))
         counted.update({(queue, task, State.SCHEDULED): jobs for queue, task, jobs in rows})

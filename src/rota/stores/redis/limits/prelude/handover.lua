@@ -10,7 +10,8 @@ function Handover.in_claim_order(one, other)
   return one.id < other.id
 end
 
--- Return a partition's numbers by field, and the names of its waitlists.
+-- Return the values of a partition's hash by field, and the names of the partition's waitlists. A field that contains NUL
+-- counts the held jobs of one queue and task, which have a waitlist of their own.
 function Handover.read(partition)
   local fields, waitlist_names, flat = {}, {}, call('HGETALL', partition_key(partition))
   for at = 1, #flat, 2 do
@@ -20,8 +21,9 @@ function Handover.read(partition)
   return fields, waitlist_names
 end
 
--- Return the first held jobs of the freed and the due partitions, and the first queued jobs, in claim order; nil if a job key
--- was deleted.
+-- Return the jobs that a handover must consider, as {id, job} in claim order: the first queued jobs, the first held job of each
+-- `due` partition, and the first held jobs of each `freed` partition. Returns nil if a job's key was deleted or if a listed job
+-- is neither queued nor held.
 function Handover.first_waiting(freed, due, queues, limit)
   local ids = peek_waitlists('queued', queues, limit)
   for _, partition in ipairs(due) do
@@ -46,8 +48,11 @@ function Handover.first_waiting(freed, due, queues, limit)
   return waiting
 end
 
--- Take the partitions that hold jobs and are under these limits out of `to_recheck`, and return their state. Also
--- returns how many were taken out, including those that hold no jobs.
+-- Remove the partitions of these limits from `to_recheck`, where releasing their permits has put them. `limits` maps a limit's
+-- name to [declared size, the tasks that have no other limit].
+--
+-- Returns the state of each removed partition that holds jobs: the number of `free` permits, the set of `tasks` that may take
+-- them, and the names of its `waitlists`. Also returns the number of removed partitions, with or without held jobs.
 function Handover.take_freed(limits)
   local candidates, freed, terms = {}, {}, {}
   for partition in pairs(to_recheck) do
@@ -68,6 +73,7 @@ function Handover.take_freed(limits)
         terms[name] = {size = tonumber(call('HGET', LIMITS, name)) or declared_size, tasks = {}}
         for _, task in ipairs(tasks) do terms[name].tasks[task] = true end
       end
+      -- `tonumber` gives nil if the key has no size of its own, or if that size is a rate.
       local size = tonumber(Partitions.key_size(name, key) or '') or terms[name].size
       local in_cooldown = (fields.closed or 0) > now
       freed[partition] = {
@@ -80,14 +86,17 @@ function Handover.take_freed(limits)
   return freed, #candidates
 end
 
--- Pass the permits that this script has freed to at most `limit` jobs: `terms` is [names, limits], as in `Handover`. Returns
--- the jobs' replies and their partitions. A partition that is left with capacity is marked for a recheck.
+-- Pass the permits that this script has freed to at most `limit` jobs. `terms` is [names, limits], as in the Python class
+-- `Handover`. Returns the replies of the claimed jobs, and the partition of each job. A partition that still has capacity
+-- afterwards is marked for a recheck.
 function Handover.run(worker, queues, limit, terms)
   local claimed, permits, served, due = {}, {}, {}, {}
   local names, limits = terms[1], terms[2]
   local freed, total = Handover.take_freed(limits)
+  -- No job is claimed if no freed partition holds jobs, if the worker wants no jobs, or if the worker is not registered.
   local blocked = not next(freed) or limit == 0 or call('HEXISTS', WORKERS, worker) == 0
   if not blocked then
+    -- Up to `total` of the due partitions are freed ones. One more than the maximum shows that too many others are due.
     for _, partition in ipairs(Limits.due_partitions(names, worker, total + MAX_DUE_PARTITIONS + 1)) do
       if not freed[partition] then due[#due + 1] = partition end
     end
@@ -99,6 +108,8 @@ function Handover.run(worker, queues, limit, terms)
     local id, job, permit = each.id, each.job, each.job[PARTITION]
     local partition = permit and Partitions.name(permit)
     local status = freed[partition]
+    -- A job without a freed partition ends the handover, and so does a job that this worker may not take. `admit.lua` decides
+    -- about those jobs, and the jobs behind them must not overtake them.
     if #claimed == limit or not status then break end
     if status.free > 0 then
       if not (status.tasks[job[TASK]] and served[job[QUEUE]]) then break end

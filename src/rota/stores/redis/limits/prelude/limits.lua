@@ -1,4 +1,7 @@
--- Partition queries for claims under limits.
+-- Partition queries for claims under limits. Times are in microseconds.
+--
+-- A `status` is a partition's state from `Partitions.read`, to which a script may add fields such as `size`. A rate is a bucket
+-- of `burst` units that refills evenly, and each start uses the job's cost in units.
 
 local RESERVED_PERMITS = 100 -- see rules/limits/admission.py
 
@@ -9,7 +12,8 @@ local Limits = {}
 -- A partition with held jobs is rechecked at least this often.
 local RECHECK_INTERVAL = 60000000
 
--- Return how many permits prefetched jobs may use. The last hundred, or half if that is fewer, are for jobs that start at once.
+-- Return how many permits prefetched jobs may use. RESERVED_PERMITS, or half of the permits if that is fewer, are kept for jobs
+-- that start at once.
 function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
 
 -- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs, has margin].
@@ -19,11 +23,13 @@ local MARGIN_DIVISOR, MAX_MARGIN = 40, 250000 -- see rules/limits/sizes.py
 
 local UNIT_LENGTHS = {s = 1000000, m = 60000000, h = 3600000000, d = 86400000000}
 
--- Return the size that applies to a partition, as `rota.rules.limits.admission.size_of` does, and set its `key_size`.
+-- Return the size that applies to a partition, as `rota.rules.limits.admission.size_of` does; nil if `sizes` lacks the limit.
+-- Also sets `status.key_size` to the text of the key's own size, if the key has one.
 function Limits.size_of(status, sizes)
   local size = sizes[status.name]
   status.key_size = size and Partitions.key_size(status.name, status.key)
   if not status.key_size then return size end
+  -- The text of a rate looks like "10/s" or "10/5m". The text of a concurrency is a plain number.
   local starts, multiple, unit = status.key_size:match('^(%d+)/(%d*)(%a)$')
   local key_has_rate = starts ~= nil
   -- A key's size is ignored unless it is of the same kind as the limit's.
@@ -37,7 +43,7 @@ function Limits.size_of(status, sizes)
   return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, size[BURST], size[HAS_COSTS]}
 end
 
--- Return [name, key, size] for those of these partitions whose key has a size of its own.
+-- Return [name, key, size] for each of these partitions whose key has a size of its own.
 function Limits.key_sizes(partitions)
   local found = {}
   for _, status in pairs(partitions) do
@@ -58,7 +64,8 @@ function Limits.replenished(size, time) return math.max(0, time) * size[STARTS] 
 
 function Limits.burst(size) return size[BURST] end
 
--- Return a rate's last start. One far in the future means that the clock was set back, and is ignored.
+-- Return a rate's last start, or nil. A start that is far later than the time `at` means that the clock was set back, and is
+-- ignored.
 function Limits.last_start(size, status, at)
   if not status.started then return nil end
   local minute = 60000000
@@ -73,20 +80,23 @@ function Limits.units_in_use(size, status, at)
   return math.max(0, used - Limits.replenished(size, at - started))
 end
 
--- Return when a partition of this size has capacity for a job of this cost: now if it has some, nil if a running job must end
--- first.
+-- Return when a partition of this size has capacity for a job of this cost: `now` if it has capacity already, and nil if a
+-- running job must end first. Only a concurrency limit needs `running`. A nil size is an unknown limit, which holds no job.
 function Limits.available_at(size, status, running, cost)
   if not size then return now end
   local available = math.max(now, status.closed or now)
   if size[CONCURRENCY] then return running < size[CONCURRENCY] and available or nil end
   if not Limits.last_start(size, status, available) then return available end
+  -- A job waits for its own cost or for the cost that a held job has `wanted`, but never for more than a full bucket. It may
+  -- start once at most `spare` units are in use.
   local needed = math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
   local spare = size[BURST] - needed
   local to_replenish = math.max(0, (status.used or 1) - spare)
   return math.max(available, status.started + Limits.span(size, to_replenish))
 end
 
--- Store a partition's next recheck time if it holds jobs, and the time at which it has capacity if that is in the future.
+-- Store a partition's next recheck time, and the time at which it has capacity if that is in the future. Only a partition that
+-- holds jobs has a recheck entry, so 'XX' updates an entry without creating one.
 function Limits.schedule_recheck(partition, recheck_at, available)
   local name, key = Partitions.split(partition)
   if recheck_at then call('ZADD', rechecks_key(name), 'XX', recheck_at, key) end
@@ -97,7 +107,8 @@ function Limits.schedule_recheck(partition, recheck_at, available)
   end
 end
 
--- Return the stored overrides as a flat list of names and sizes if they differ from the given ones; else nil.
+-- Compare the caller's size overrides with the stored ones. Returns nil if they are the same, and otherwise the stored ones as
+-- a flat list of names and sizes.
 function Limits.changed_overrides(overrides)
   local present, total = call('HGETALL', LIMITS), 0
   for _ in pairs(overrides) do total = total + 1 end
@@ -107,6 +118,7 @@ function Limits.changed_overrides(overrides)
   return present
 end
 
+-- The position of the task names in a worker's record.
 local WORKER_TASKS = 5
 
 -- Return the set of tasks that a worker knows.
@@ -116,6 +128,7 @@ function Limits.tasks_of(worker)
   return tasks
 end
 
+-- Return whether a partition holds a job of one of these tasks. The held counts are in fields named queue, NUL (`%z`) and task.
 function Limits.holds_any(partition, tasks)
   for _, field in ipairs(call('HKEYS', partition_key(partition))) do
     local task = field:match('%z(.*)$')
@@ -123,7 +136,8 @@ function Limits.holds_any(partition, tasks)
   end
 end
 
--- Return the first `total` partitions due for a recheck, among those whose limit or whose held jobs' tasks the worker knows.
+-- Return the first `total` partitions that are due for a recheck, earliest first. These are the partitions of the limits in
+-- `names`, which the worker declares, and the partitions of other limits that hold jobs of the worker's tasks.
 function Limits.due_partitions(names, worker, total)
   local found, known_names, tasks = {}, {}, nil
   local function collect(name, capacity, wanted)
@@ -163,11 +177,14 @@ function Limits.until_available(names)
   return first and first - now
 end
 
--- How far ahead a claim reserves start times, and how long before the next free one a rate's held jobs are claimed.
+-- HORIZON is how far ahead a claim reserves start times. LEAD is how long before a rate's next free start time its held jobs
+-- are claimed.
 local HORIZON, LEAD = 100000, 50000
 
--- Return how many held jobs could start by `last`. With costs this is an estimate, and at least one if any job could.
+-- Return how many held jobs could start by the time `last`. With costs this is an estimate, which is at least one if any job
+-- could start.
 function Limits.starts_until(size, status, last)
+  -- The copy of `status` leaves out `wanted`, so `first` is the first start of a job that costs one unit.
   local first = Limits.available_at(size, {started = status.started, used = status.used, closed = status.closed})
   if first > last then return 0 end
   if size[BURST] == 1 and not size[HAS_COSTS] then return math.floor((last - first) / size[INTERVAL]) + 1 end
@@ -175,7 +192,8 @@ function Limits.starts_until(size, status, last)
   return math.max(1, math.floor(units / math.max(status.wanted or 1, 1)))
 end
 
--- Give each of these rate partitions the `cost` and the `next_start` of a job with these costs.
+-- Prepare these rate partitions for the next job, which has these `costs` by limit name. Sets each partition's `cost` to the
+-- job's cost there, and its `next_start` to the earliest time at which it lets the job start.
 function Limits.expect_job(rates, costs)
   for _, status in ipairs(rates) do
     status.cost = costs and costs[status.name] or 1
@@ -183,8 +201,8 @@ function Limits.expect_job(rates, costs)
   end
 end
 
--- Return the start time of the job that these rate partitions expect, or else nil and the partition that makes it wait. Waiting
--- for a slower rate would waste the fastest one's start times.
+-- Return the start time of the job from `Limits.expect_job`, which is the next start of the fastest rate. If another rate would
+-- delay the job, return nil and that rate's partition: waiting for it would waste the fastest rate's start times.
 function Limits.common_start(rates)
   local fastest = rates[1]
   for _, status in ipairs(rates) do
@@ -196,7 +214,8 @@ function Limits.common_start(rates)
   return fastest.next_start
 end
 
--- Start the job that these rate partitions expect.
+-- Charge these rate partitions for the job from `Limits.expect_job`, which starts at `start`. Nothing is written: `taken` marks
+-- the partitions that the caller must pass to `Limits.record_start`.
 function Limits.take_start(rates, start)
   for _, status in ipairs(rates) do
     status.used = Limits.units_in_use(status.size, status, start) + status.cost
@@ -210,6 +229,7 @@ end
 function Limits.record_start(partition, status)
   local keep = now + Limits.span(status.size, math.max(1, status.used)) + 3600000000
   Partitions.retain(partition, keep, 'started', status.started, 'keep', keep)
+  -- A missing `used` stands for one unit.
   Partitions.set_or_delete(partition, 'used', status.used ~= 1 and status.used)
   if status.size[HAS_COSTS] then Partitions.set_or_delete(partition, 'wanted', nil) end
 end

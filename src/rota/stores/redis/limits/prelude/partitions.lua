@@ -1,8 +1,14 @@
--- Limit partitions. A partition is identified by its limit's name, NUL and its key. Its hash has the running and held counts,
--- the held count per queue and task, the last start time and how long to keep it, the end of any cooldown, and the `used` and
--- `wanted` of `rota.rules.limits.admission.Usage`. Each limit has
--- two sorted sets of partition keys: those with held jobs by recheck time, and those waiting for time to pass by when they have
--- capacity.
+-- Limit partitions. A partition is identified by its limit's name, NUL and its key. Its hash has these fields:
+--
+-- - `running` and `held`: the numbers of jobs. A count of zero is deleted.
+-- - A queue, NUL and a task: the number of held jobs of that queue and task.
+-- - `started` and `keep`: the time of the last start, and until when that time must be kept.
+-- - `closed`: the end of a cooldown.
+-- - `used` and `wanted`: as in `rota.rules.limits.admission.Usage`.
+--
+-- To recheck a partition is to requeue the held jobs for which it has capacity. Each limit has two sorted sets of partition
+-- keys. `rechecks_key` has the partitions that hold jobs, by the time of their next recheck. `available_key` has the partitions
+-- that only wait for time to pass, by the time at which they have capacity. HOLDING_LIMITS names the limits that hold jobs.
 
 local Partitions = {}
 
@@ -63,7 +69,7 @@ function Partitions.stop_rechecks(partition)
   if call('EXISTS', rechecks_key(name)) == 0 then call('SREM', HOLDING_LIMITS, name) end
 end
 
--- Write the buffered counts. A partition that begins to hold jobs is scheduled for a recheck.
+-- Write the buffered counts and the requested rechecks. A partition that begins to hold jobs is scheduled for a recheck.
 function Partitions.flush()
   for partition, fields in pairs(partition_deltas) do
     local key = partition_key(partition)
@@ -84,6 +90,7 @@ function Partitions.flush()
   end
   for partition in pairs(to_recheck) do
     local name, key = Partitions.split(partition)
+    -- Move an existing recheck (XX) forward to now, unless it is due already (LT). With CH, the reply is 1 if it moved.
     if call('ZADD', rechecks_key(name), 'XX', 'LT', 'CH', now, key) == 1 then notify() end
   end
   partition_deltas, to_recheck = {}, {}
@@ -93,6 +100,7 @@ end
 function Partitions.recheck_limit(name)
   local key = rechecks_key(name)
   if call('EXISTS', key) == 1 then
+    -- The weight 0 sets every recheck time to 0, so one command makes all partitions due.
     call('ZUNIONSTORE', key, 1, key, 'WEIGHTS', 0)
     notify()
   end
@@ -104,7 +112,8 @@ function Partitions.recheck_all()
   for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do Partitions.recheck_limit(name) end
 end
 
--- Recheck all partitions if the changed pause with this name is a task's: the free permits then belong to other jobs.
+-- Call this after the pause with this name has changed. If it is the pause of a task, all partitions are rechecked, because
+-- their free permits now belong to other jobs. The name of a task's pause begins with the byte 31 and "task ".
 function Partitions.recheck_after_pause(name)
   if name:find('^\31task ') then Partitions.recheck_all() end
 end
@@ -120,12 +129,15 @@ function Partitions.set_or_delete(partition, field, value)
   if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
 end
 
--- The sizes of single keys, each as its partition, NUL and its text. All have the score 0, so they are sorted by name and key.
+-- The sizes that were set for single keys. A member is the partition, NUL and the size as text. All members have the score 0,
+-- so they are sorted by limit name and key.
 local KEY_SIZES = base .. ':key_sizes'
 
+-- Whether KEY_SIZES exists; nil until this script has checked.
 local has_key_sizes
 
--- Return the size of a partition's key as text, or nil. `rota.rules.limits.key_text.spellings` explains the second lookup.
+-- Return the size of a partition's key as text, or nil. A key in double quotes that has no size is looked up again without the
+-- quotes; see `rota.rules.limits.key_text.spellings`.
 function Partitions.key_size(name, key)
   if key == '' then return nil end
   if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
@@ -133,6 +145,7 @@ function Partitions.key_size(name, key)
   local unquoted = key:match('^"(.*)"$')
   for _, each in ipairs({key, unquoted}) do
     local prefix = name .. '\0' .. each
+    -- This range has the members that begin with `prefix` and NUL.
     local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
     if found then return found:sub(#prefix + 2) end
   end

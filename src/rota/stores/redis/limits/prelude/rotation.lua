@@ -1,13 +1,19 @@
--- Choosing waiting jobs in turn; see `turns.lua`.
+-- Choosing waiting jobs so that their fairness keys take turns. `turns.lua` describes bands and their sorted sets.
+--
+-- In a lexicographic range, '[' includes a bound, '(' excludes it, and '-' and '+' are the ends of the set. A fairness key
+-- followed by '\0' sorts before that key's members, and followed by '\1' it sorts after them.
 
 local MAX_PASSED_TURNS = 1000
 
--- Return as many ids of a band as `oldest` has, one per key and round. `oldest` are its first jobs. `filter` skips tasks.
+-- Return the ids of a band's next jobs, taking one job per fairness key in each round. `oldest` has the ids of the band's first
+-- jobs by due time, and the result has the same length. `filter` names the tasks to skip. `jobs` has the loaded jobs by id, and
+-- gains those that are loaded here.
 local function band_in_turn(band, oldest, filter, jobs)
   local key = Turns.key(band)
   local wanted = #oldest
   local chosen, taken = {}, {} -- the same ids, as a list and as a set
   local budget = MAX_PASSED_TURNS + wanted -- how many stale entries may be removed
+  -- The set may lack jobs without a key, so those are taken from `oldest` first. `keyless_at` counts the ones taken.
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
     if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
@@ -18,13 +24,15 @@ local function band_in_turn(band, oldest, filter, jobs)
     if first_key == last_key then return oldest end -- one key has every turn
   end
   Skipping.forget_old(key, filter)
-  -- Return the first member in this range whose job is not skipped. If it steps over any, the result may be beyond the range.
+  -- Return the first member in this range whose job is not skipped. After stepping over skipped jobs, the result may be beyond
+  -- the range.
   local function first_member(from, to)
     local member = call('ZRANGEBYLEX', key, from, to, 'LIMIT', 0, 1)[1]
     if member and Skipping.skips(filter, member) then member = Skipping.pass(key, filter, member) end
     return member
   end
-  -- Take the next job of a lane, which is one key's jobs, and return whether there was one.
+  -- Add the next job of a lane to `chosen`, and return whether there was one. A lane is the jobs of the fairness key `fair`.
+  -- Its `head` is its first member if that has been read and not yet used, and `from` is the bound for its next read.
   local function take(lane)
     while budget > 0 do
       local id
@@ -65,6 +73,7 @@ local function band_in_turn(band, oldest, filter, jobs)
     bound = '[' .. jobs[oldest[1]][FAIR] .. '\0'
   end
   while #chosen < wanted and budget > 0 do
+    -- Without a further member, it is the turn of the empty key. The round ends when a key comes up for the second time.
     local head = bound and first_member(bound, '+')
     local fair = head and Turns.fair_of(head) or ''
     if seen[fair] then break end
@@ -88,8 +97,11 @@ local function band_in_turn(band, oldest, filter, jobs)
   return chosen
 end
 
--- Replace each of the first waiting jobs by the next job of its band. Returns nil if a job key was deleted. `skip` lists the
--- tasks to leave out by queue. Also returns the jobs that it has loaded, by id. The order is wrong if `Skipping.unfinished`.
+-- Apply turns to `ids`, the first waiting jobs in claim order. Each position keeps its band, but gets the job whose turn it is
+-- in that band. `skip` lists the tasks to leave out, by queue.
+--
+-- Returns the new ids, and the loaded jobs by id. Returns nil if a job's key was deleted or if a job is neither queued nor
+-- held. The order is wrong if `Skipping.unfinished` is true afterwards.
 local function in_turn(ids, skip)
   fetch(ids)
   local bands, oldest, jobs = {}, {}, {} -- the band at each position, the ids by band, and the jobs by id

@@ -1,12 +1,17 @@
 -- Taking turns between fairness keys. `rota.rules.limits.turns` defines and explains the rule.
 --
--- While a band has a waiting job with a key, a sorted set lists its jobs as key, NUL, due time and id, in lexicographic order.
--- Jobs without a key have the empty one. They are listed only if they arrive meanwhile, and a search removes those that have left.
+-- A band is the queued jobs of one queue and priority, or the jobs of one queue and priority that one partition holds.
+--
+-- While a band has a waiting job with a fairness key, a sorted set lists the band's jobs in lexicographic order. A member is
+-- the fairness key, NUL, the due time and the id. A job without a fairness key has the empty key, and is listed only if it
+-- arrives while the set exists. Its member stays when it leaves the band, until a search in `rotation.lua` finds and removes
+-- it.
 
 local left_bands = {} -- the bands that a job with a key has left
 
-local Turns = {exist = {}} -- whether a band has a set, as far as it is known
--- Return the name of the band in which a job waits: that of its queue and priority, and of the partition that holds it.
+-- `Turns.exist` caches, by band, whether the band has a sorted set.
+local Turns = {exist = {}}
+-- Return the name of the band in which a job waits. It has the job's state, priority and queue, and a held job's partition.
 function Turns.band(job)
   local last = Turns.last -- the jobs of a call mostly share a band, and formatting a number is slow
   if not (last and last[STATE] == job[STATE] and last[PRIORITY] == job[PRIORITY] and last[QUEUE] == job[QUEUE]) then
@@ -19,7 +24,9 @@ function Turns.band(job)
 end
 function Turns.key(band) return base .. ':turns:' .. band end
 function Turns.member(fair, due, id) return (fair or '') .. '\0' .. string.format('%018.0f', math.max(due, 0)) .. id end
+-- Return the band's first member from the lexicographic bound `from` on, or nil.
 function Turns.first(band, from) return call('ZRANGEBYLEX', Turns.key(band), from, '+', 'LIMIT', 0, 1)[1] end
+-- List a job in its band's set. A job without a fairness key (`fair` is nil) does not create the set.
 function Turns.join(band, fair, due, id)
   if fair then
     Turns.exist[band] = true
@@ -35,12 +42,12 @@ function Turns.leave(id, job)
   remove(Turns.key(band), Turns.member(job[FAIR], job[DUE], id))
 end
 
--- Return the fairness key of a member. It is followed by NUL, the 18 digits of the due time and the 32 of the id.
+-- Return the fairness key of a member. The key is followed by 51 bytes: NUL, 18 digits of due time and 32 digits of id.
 function Turns.fair_of(member) return member:sub(1, -52) end
 
 function Turns.due_of(member) return tonumber(member:sub(-50, -33)) end
 
 function Turns.id_of(member) return member:sub(-32) end
 
--- Return the key of the string that has the fairness key of a band's last turn.
+-- Return the Redis key that stores which fairness key had a band's last turn.
 local function last_turn_key(band) return base .. ':last_turn:' .. band end

@@ -1,4 +1,13 @@
--- Invariants that hold unless keys were deleted or evicted. Repair is frozen: see `repair/__init__.py`.
+-- Invariants that hold unless keys were deleted or evicted. Repair gets no new features: see `repair/__init__.py`.
+--
+-- The hash DAMAGE has the state of the repair, in these fields:
+--
+-- - 'since': when damage was last detected. It is absent if no damage is known.
+-- - 'mender' and 'seen': the process that is repairing, and when it was last seen.
+-- - 'began': when the current repair began.
+-- - 'at' and 'looked': the last job id that the repair has examined, and when it did so.
+-- - 'there so far', 'gone so far' and 'found so far': the numbers of existing, missing and reindexed jobs up to that id.
+-- - 'mended', 'gone' and 'found': when the last repair ended, and its numbers of missing and reindexed jobs.
 
 -- Return the key of the state index that should contain a job.
 local function state_index(job)
@@ -22,7 +31,7 @@ local function is_indexed(id, job)
   return call('ZSCORE', key, id) ~= false
 end
 
--- Return whether a job's unique key, if it has one, is indexed and held.
+-- Return whether a job's unique key, if it has one, is in KEY_INDEX. The key of an unfinished job must also be in UNIQUE_KEYS.
 local function is_key_indexed(id, job)
   if not job[KEY] then return true end
   if not call('ZSCORE', KEY_INDEX, key_member(job[KEY], id)) then return false end
@@ -34,7 +43,7 @@ local function is_waiting(job) return job[STATE] ~= 'running' and not FINAL[job[
 -- Return the group in VERSION_GROUPS that should contain a job, if any.
 local function waiting_version_group(job) return is_waiting(job) and (job[TASK_VERSION] or 1) > 1 and version_group(job) end
 
--- Return whether a job is in the indexes of waiting jobs by version, expiry time and batch, as far as it belongs there.
+-- Return whether a waiting job is in each index that applies to it: by version, by expiry time and by batch.
 local function is_in_waiting_indexes(id, job)
   if not is_waiting(job) then return true end
   local group = waiting_version_group(job)
@@ -78,6 +87,7 @@ local function permits_in_use()
       local plain = plain_header(packed)
       local mark, zero = packed:byte(-9, -8)
       if not plain or (mark == 0xd3 and zero == 0) then
+        -- The permits of a plain job are the seventh value after its array; see `base.lua`. Other jobs have them in PERMITS.
         local job, _, _, _, _, _, _, permits = cmsgpack.unpack(packed)
         for _, permit in ipairs(permits or job[PERMITS] or {}) do
           local partition = Partitions.name(permit)

@@ -3,7 +3,8 @@
 -- Format a timestamp as an exclusive bound of a score range.
 local function exclusive_bound(timestamp) return string.format('(%.0f', timestamp) end
 
--- Whether a job has used an attempt, or waits for the next of one of its steps.
+-- Whether a job has used an attempt, or waits to retry one of its steps. EXCUSED counts the claims that used no attempt. A
+-- step's retry is recorded as a snooze that leaves a REASON.
 local function is_attempted(id, job)
   if job[CLAIM] > job[EXCUSED] then return true end
   local last = job[REASON] and call('LRANGE', attempts_key(id), -1, -1)[1]
@@ -12,8 +13,9 @@ local function is_attempted(id, job)
   return outcome == 'snoozed'
 end
 
--- Return a function that maps a fetched id to the job and its packed form if it matches the filter: [states, queue, task, key,
--- worker, attempted], any of which may be nil. Most non-matching jobs are rejected without decoding.
+-- Return a function that tests a fetched job against a filter. The function takes an id, and returns the job and its packed
+-- form if the job matches, else nil. The filter is [states, queue, task, key, worker, attempted], any of which may be nil. Most
+-- jobs that do not match are rejected without decoding.
 local function matching(filter)
   local states, queue, task, key, worker, attempted = unpack(filter, 1, 6)
   local needles = {} -- packed values that every matching job contains
@@ -44,7 +46,8 @@ local function group_of(packed)
   return task, queue
 end
 
--- Whether a fetched job exists, and has one of these tasks and this queue, unless they are nil.
+-- Whether a fetched job exists, has a task in the set `tasks`, and is in `queue`. A nil `queue` allows any queue. If `tasks` is
+-- nil, every existing job is selected.
 local function is_selected(id, tasks, queue)
   if not job_cache[id] then return false end
   if not tasks then return true end
@@ -52,7 +55,8 @@ local function is_selected(id, tasks, queue)
   return tasks[own_task] and (not queue or own_queue == queue)
 end
 
--- Return the workers that may have running jobs: registered ones, imported ones, and those with a lease but a deleted row.
+-- Return the workers that may have running jobs: registered workers, imported workers, and workers whose record was deleted but
+-- who still have a lease.
 local function running_workers()
   local workers, seen = call('HKEYS', WORKERS), {}
   for _, worker in ipairs(workers) do seen[worker] = true end
@@ -73,7 +77,8 @@ local function last_error_type(id)
   return error_type or ''
 end
 
--- Return the first `length` bytes of a job's reason, up to the end of a UTF-8 character.
+-- Return the first `length` bytes of a job's reason, extended to the end of a UTF-8 character. A REASON of `true` means that
+-- the text is stored out of line.
 local function short_reason(id, job, length)
   local reason = job[REASON]
   if reason == true then reason = call('HGET', texts_key(id), REASON) end
@@ -87,6 +92,7 @@ end
 local function fetch_intact(ids)
   fetch(ids)
   for _, id in ipairs(ids) do
+    -- In MessagePack, the bytes 0x90 to 0x9f begin an array of 0 to 15 values, and 0xdc begins a longer array.
     local head = job_cache[id] and job_cache[id]:byte() or 0
     local is_short_array = head >= 0x90 + DUE and head <= 0x9f -- with at least the fields up to DUE
     local is_long_array = head == 0xdc
