@@ -1,6 +1,7 @@
 -- flags: none
--- Claim the items of an `ItemClaim`: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes, spared], where
--- the group is [id, size, wait]. Returns the jobs.
+-- Claim more items for one call of a batch task: [now, worker, group, own, queue, pause names, attempts, limit, max_bytes,
+-- spared]. The arguments are those of `ItemClaim`, and the group is [id, size, wait]. Nothing is claimed if one of the pause
+-- names is paused. Returns the claimed jobs.
 
 local ITEM_PAGE, MAX_PASSED_ITEMS = 1000, 1000
 
@@ -15,19 +16,21 @@ local function is_stale(job)
   return not job or job[BATCH] ~= group or job[WORKER] or FINAL[job[STATE]] or job[CLAIM] - job[EXCUSED] ~= attempts
 end
 
--- Return whether an item belongs in another call, or its own time has not come.
+-- Return whether this call must leave an item alone: the item belongs in another call, or its own time has not come. A
+-- scheduled item's own time is its due time without the delay of `Batches.wait_of`.
 local function must_stay(id, job)
   if job[QUEUE] ~= queue or (job[SPARED] or 0) ~= spared or job[DUE] > now + wait then return true end
   return job[STATE] == 'scheduled' and job[DUE] > now + Batches.wait_of(id, job)
 end
 
+-- The leader is the item that `Batches.start_full` queued early. Once its call collects items, the group may get a new leader.
 local leader = call('GET', Batches.leader_key(group))
 for _, id in ipairs(own) do
   if id == leader then call('DEL', Batches.leader_key(group)) end
 end
 if call('HEXISTS', WORKERS, worker) == 0 or #unpaused(pause_names) < #pause_names then limit = 0 end
 
--- Items that must stay are passed over, up to a bound.
+-- Items that must stay are passed over, up to a bound. They remain in the index, so `passed` is the offset of the next page.
 local passed = 0
 while #claimed < limit and bytes_left > 0 and passed < MAX_PASSED_ITEMS do
   flush()

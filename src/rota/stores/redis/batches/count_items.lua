@@ -1,5 +1,5 @@
 -- flags: read-only
--- Return how many new items of a group a call could take now: [now, group, wait].
+-- Return how many of a group's items that have used no attempt a call could take now: [now, group, wait].
 
 local group, wait = unpack(input, 2, 3)
 

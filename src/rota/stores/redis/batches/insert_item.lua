@@ -1,6 +1,7 @@
 -- flags: allocates-memory, skips-transfer-lock
--- Insert one item of a batch that is otherwise plain: [now, id, task, queue, run_at, delay, context, group, size, wait]. ARGV[2]
--- is its header, the packed fields before CREATED. If its id is taken or it is due, nothing changes and the result is false.
+-- Insert one item of a batch that is otherwise plain: [now, id, task, queue, run_at, delay, context, group, size, wait].
+-- ARGV[2] is the item's header, the packed fields before CREATED. If the id is taken or the item is already due, nothing
+-- changes and the result is false.
 --
 -- Like `insert_plain`, this script writes directly and checks the transfer lock itself.
 
@@ -14,7 +15,8 @@ local any_idle = found % 2 == 1
 local locked = found >= 2 and call('HGET', TRANSFER_LOCK, 'words')
 if locked then return redis.error_reply(locked) end
 
--- The job is an array whose last field is BATCH. Of the fields after DUE, only that and CONTEXT are set.
+-- Build the packed job by hand: an array whose last field is BATCH. '\220\0' and one more byte are the MessagePack header of
+-- such an array. Of the fields after DUE, only CONTEXT and BATCH are set.
 local item = '\220\0' .. string.char(BATCH)
   .. ARGV[2] .. pack(now, 'scheduled', item_due)
   .. string.rep(NIL, CONTEXT - DUE - 1) .. pack(item_context)
@@ -25,13 +27,14 @@ call('ZADD', SCHEDULED, item_due, item_id)
 call('ZADD', group_key, item_due, item_id)
 call('HINCRBY', COUNTS, item_queue .. '\0' .. item_task .. '\0scheduled', 1)
 
--- If another item is due first, workers read their timers again at that time.
+-- Wake idle workers only if this item is the next of its group to become due. Otherwise they read their timers again when the
+-- earlier item is due.
 if any_idle and call('ZCOUNT', group_key, now + 1, item_due) == 1 then call(PUBLISH, WAKEUP_CHANNEL, '') end
 
 local is_full = call('ZCOUNT', group_key, '-inf', now + item_wait) >= item_size
 if not is_full then return pack(nil) end
 
--- An item that is due already will collect the others.
+-- If an item is already due, the worker that claims it will collect the others.
 if call('ZCOUNT', group_key, '-inf', now) > 0 then return pack(nil) end
 
 -- stage: a full batch

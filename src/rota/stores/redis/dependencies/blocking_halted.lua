@@ -1,5 +1,6 @@
 -- flags: read-only
--- Return the next cursor, and those of a page of the halted jobs that other jobs wait behind: [now, cursor].
+-- Scan one page of the halted jobs: [now, cursor]. Returns the next cursor, and the jobs of the page that have other jobs
+-- waiting behind them in their sequence.
 
 local SCAN_STEP = 500
 

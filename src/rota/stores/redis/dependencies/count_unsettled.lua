@@ -1,13 +1,16 @@
 -- flags: read-only
--- Read one page of the work that `promote` has on jobs that are not due: [now, offset, limit]. Returns whether there is more, and
--- rows of [id, queue, task, since, links]. A job moves on once it has as many rows as their least `links`.
+-- Read one page of the pending work of `promote` on jobs that are not due: [now, offset, limit]. Returns whether there is more,
+-- and rows of [id, queue, task, since, links].
+-- Each row is one item of work that has been pending from `since` on. `links` is how many items the job needs before it moves
+-- on: 1 if this item alone is enough, and otherwise the number of links that the job waits for. A job thus moves on if its
+-- number of rows reaches the lowest `links` among them.
 
 local offset, limit = input[2], input[3]
 local reply = {}
 
 local function report(id, job, since, links) reply[#reply + 1] = record(id, job[QUEUE], job[TASK], since, links) end
 
--- Return how the parent of a link has ended, or nil if it has not. The link may not have that outcome yet.
+-- Return how the parent of a link has ended, or nil if it has not. The outcome may not have been copied to the link yet.
 local function outcome_of(link)
   if link[OUTCOME] then return link[OUTCOME] end
   local parent = load(link[PARENT])
@@ -19,6 +22,7 @@ end
 local work = call('ZRANGE', LINK_WORK, offset, offset + limit - 1, 'WITHSCORES')
 for at = 1, #work, 2 do
   local member, since = work[at], tonumber(work[at + 1])
+  -- `links.lua` describes the members of LINK_WORK. An id has 32 characters.
   local kind, id, field = member:sub(1, 1), member:sub(2, 33), member:sub(34)
   local job = kind ~= ABANDON and load(id)
   local link = job and Links.is_waiting(job) and Links.load(id, field)
@@ -35,6 +39,7 @@ for at = 1, #work, 2 do
   end
 end
 
+-- A scheduled job that has expired is pending work too, if something waits for it.
 local expired = {}
 if Links.is_anything_awaited() then expired = call('ZRANGEBYSCORE', EXPIRING, '-inf', now, 'LIMIT', offset, limit) end
 for _, id in ipairs(expired) do

@@ -26,7 +26,7 @@ _Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str
 _counters = msgpack.Decoder(list[list[str]]).decode
 decode_appended = msgpack.Decoder(Appended).decode
 _KEPT_PER_SCRIPT = 100
-"""Each may have a large result."""
+"""The number of kept outcomes that one script reads. It is small because each outcome may have a large result."""
 
 _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None]]]).decode
 
@@ -39,7 +39,8 @@ def links(
     if limit == 1 and after is not None:
         after_name, after_n = after
         if after_name == name and after_n >= 0 and split_name(after_name)[1] not in (STREAM, INBOX):
-            # The read of a chain or a signal, in one round trip. Only streams and inboxes have gaps.
+            # The caller wants the next link of one name, as when it reads a chain or a signal. Only streams and inboxes have
+            # gaps in their numbers, so that link can be read in one round trip, without the counters.
             return list(read(client, job, [(after_name, after_n + 1)]))
     [counters] = read_counters(client, [job])
     names = counters.keys() if name is None else counters.keys() & {name}
@@ -73,11 +74,12 @@ def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     """Return all links of a job in the order of `ExportedJob.links`."""
     [counters] = read_counters(client, [job])
     if any(split_name(name)[1] == POSTED for name in counters):
-        # The ids of messages share one counter, so their names must be read from the links themselves.
+        # The links that record the ids of messages share one counter, so their names must be read from the hash of links.
         fields = client.send(b"HKEYS", client.key(f"links:{compact_id(job)}"))
         assert isinstance(fields, list)
         names = (field.decode().rpartition("\0")[0] for field in fields)
         counters |= {name: {"last": 1} for name in names if split_name(name)[1] == POSTED}
+    # Only a step has an "order". The steps come last.
     others = sorted(name for name, each in counters.items() if "order" not in each)
     return tuple(read_links(client, job, link_places(counters, [*others, *_step_names(counters)], None)))
 
@@ -126,7 +128,7 @@ def _step_names(counters: Counters) -> list[str]:
 
 
 def link_places(counters: Counters, names: Iterable[str], after: tuple[str, int] | None) -> Iterator[tuple[str, int]]:
-    """Yield the name and number of each link that may exist. Link 0 and deleted items can be missing."""
+    """Yield the name and number of each link that may exist. Link 0 and deleted stream items can be missing."""
     for name in names:
         start = 0
         if after is not None:
@@ -142,7 +144,7 @@ def link_places(counters: Counters, names: Iterable[str], after: tuple[str, int]
 
 
 def reason_and_arrival(parent: str | None, last: str | None) -> tuple[str | None, Micros | None]:
-    """Read the last field of a stored link; see `Links.arrival` in `prelude/links.lua`."""
+    """Split the last field of a stored link into a reason and an arrival; see `Links.arrival` in `prelude/links.lua`."""
     if parent is None and last is not None and last.isdecimal():
         return None, int(last)
     return last, None

@@ -31,6 +31,7 @@ class RedisDependencies(RedisFeature):
         found: list[str] = []
         while len(found) < limit:
             last = found[-1] if found else after
+            # A member is a follower's id and a link's field, so a follower can have several. Start after all members of `last`.
             start = b"-" if last is None else b"(%b\xff" % compact_id(last).encode()  # no link's field has this byte
             members = client.send(b"ZRANGEBYLEX", key, start, b"+", b"LIMIT", b"0", b"%d" % (limit - len(found)))
             assert isinstance(members, list)
@@ -74,6 +75,7 @@ class RedisDependencies(RedisFeature):
 
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         client = self._ready()
+        # By job, the items of pending work. `count_unsettled.lua` explains their `links` and `since`.
         work: defaultdict[tuple[str, str, str], list[tuple[int, Micros]]] = defaultdict(list)
         more, offset = True, 0
         while more:

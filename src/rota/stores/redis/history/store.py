@@ -32,7 +32,7 @@ _URGENT = frozenset(
     {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
     | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE}
 )
-"""The series of an operator's commands, pruning and running jobs. They are written even at the server's memory limit."""
+"""The series that an operator's commands, pruning and running jobs write, even at the server's memory limit."""
 
 
 class RedisHistory(RedisFeature):
@@ -65,7 +65,7 @@ class RedisHistory(RedisFeature):
 
 
 def _history_ranges(ranges: Sequence[HistoryRange]) -> list[tuple[str, str, str]]:
-    """Positions travel as text, which Lua cannot round."""
+    """Encode ranges for a script. Positions are sent as text, because Lua would round large numbers."""
     return [(each.series, str(each.first), str(each.last)) for each in ranges]
 
 

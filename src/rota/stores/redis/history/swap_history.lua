@@ -1,6 +1,7 @@
 -- flags: allocates-memory
--- Delete ranges and write rows, if the stored version of the first row has the expected data: [now, expected, ranges, rows,
--- is_urgent]. Returns whether it had.
+-- Compare and swap: [now, expected, ranges, rows, is_urgent]. The first of `rows` acts as a version. If the stored row at its
+-- position has the data `expected`, delete the ranges and write all rows. Returns whether the data matched. An urgent swap is
+-- written even at the server's memory limit.
 
 local expected, ranges, rows, is_urgent = unpack(input, 2, 5)
 local series, position = unpack(rows[1])

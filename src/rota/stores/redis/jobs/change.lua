@@ -1,7 +1,8 @@
 -- flags: none
--- Cancel, retry or delete jobs: [now, transition, ids, only, fresh, last], where `only` lists the eligible states or is nil.
--- The `last` call of a change also settles the links that have ended. Returns each job's state before and after, nil if it does
--- not exist.
+-- Cancel, retry or delete jobs: [now, transition, ids, only, fresh, last]. `only` lists the eligible states, or is nil for all.
+-- With `fresh`, a retried job loses its steps. A large change takes several calls, and `last` marks the final call, which also
+-- settles the links whose parents have ended.
+-- Returns each job's state before and after the change. A state is nil if the job does not exist.
 
 local transition, ids, only, fresh, last = unpack(input, 2, 6)
 
@@ -9,6 +10,7 @@ local allowed = {}
 for _, state in ipairs(only or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}) do
   allowed[state] = true
 end
+-- A running job can be cancelled, but not retried or deleted.
 if transition ~= 'cancel' then allowed.running = nil end
 
 local function delete(id, job)

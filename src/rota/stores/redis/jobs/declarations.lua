@@ -1,6 +1,6 @@
 -- flags: read-only
--- Return the declared defaults of one task or, without a name, of all: [now, name]. Each is [name, [queue, priority, max
--- attempts], expires, at most once, retention, call defaults].
+-- Return the declared defaults of one task or, without a name, of all tasks: [now, name]. Each task is [name, [queue, priority,
+-- max attempts], expires, at most once, retention, call defaults].
 
 local only_name = input[2]
 

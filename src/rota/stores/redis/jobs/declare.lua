@@ -1,6 +1,6 @@
 -- flags: none
 -- Store the declared defaults of tasks: [now, tasks, version]. A task is [name, queue, priority, max attempts, expires, at most
--- once, retention, call defaults]. `version` is the layout that they need, if any.
+-- once, retention, call defaults]. `version` is the layout version that these declarations need, if any.
 
 local tasks, version = unpack(input, 2, 3)
 

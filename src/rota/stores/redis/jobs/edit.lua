@@ -1,6 +1,8 @@
 -- flags: none
--- Edit waiting jobs: [now, ids, only, priority, queue, run_at, delay, exact], where `only` lists the eligible states or is nil.
--- Other nil values leave their field unchanged. Returns each job's state before and after, nil if it does not exist.
+-- Edit waiting jobs: [now, ids, only, priority, queue, run_at, delay, exact]. `only` lists the eligible states, or is nil for
+-- all waiting states. `exact` is the EXACT field that goes with `run_at`. Any other argument that is nil leaves its field
+-- unchanged.
+-- Returns each job's state before and after the edit. A state is nil if the job does not exist.
 
 local ids, only, priority, queue, run_at, delay, exact = unpack(input, 2, 8)
 
@@ -18,6 +20,7 @@ local function edit(id, job)
   if priority then job[PRIORITY] = priority end
   if queue then job[QUEUE] = queue end
   if due then job[DUE], job[EXACT] = due, exact end
+  -- A job that waits for its links keeps waiting, and the new due time applies afterwards.
   if due and waiting then
     Links.make_waiting(job)
   elseif due and due > now then

@@ -2,15 +2,21 @@
 -- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
 -- skip_paused, handover, skip_tasks, offer, plain_only].
 --
--- `succeeded` is [ids, claims, tooks, results] for successful attempts whose jobs are kept. Every other completion is in `ends`
--- as an array of the fields named END_… below. A cooldown is [name, key, duration], and a charge [name, key, units, span].
--- With `handover`, only jobs that take over the freed permits are claimed. Returns the ids of stale
--- completions, whether to promote, the claimed jobs and, after a handover, the partition of each.
+-- `succeeded` has the successful attempts whose jobs are kept, as four parallel lists: [ids, claims, tooks, results]. A "took"
+-- is the duration of an attempt. Every other completion is in `ends`, as an array of the fields named END_… below. A cooldown
+-- is [name, key, duration], and a charge is [name, key, units, span]. Their name and key identify a limit's partition.
+-- With `handover`, the script claims only jobs that take over the permits which the completions have freed.
 --
--- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then also has whether the claim needs
--- `admit`, and the time until a partition has capacity. With `skip_tasks`, that time is 0 if more jobs must be stepped over.
+-- Returns the ids of stale completions, whether the caller must run `promote`, and the claimed jobs. After a handover, the
+-- reply also has the partition of each claimed job.
 --
--- `offer` is [queues, skip_paused, limited, deliverable] to make an offer, true to keep the current one, and false to withdraw it.
+-- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then also says whether the claim needs
+-- `admit`, and has the time until a partition has capacity. `skip_tasks` lists, by queue, the tasks whose jobs must not be
+-- claimed. If the script stops before it has stepped over all such jobs, it returns 0 as that time, so that the worker claims
+-- again.
+--
+-- `offer` is [queues, skip_paused, limited, deliverable] to make an offer (see `make_offer`), true to keep the current offer,
+-- and false to withdraw it.
 
 local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, END_LOOKS = 1, 2, 3, 4, 5, 6, 7, 8
 local END_REASON, END_RESULT, END_KIND, END_MESSAGE, END_TRACE = 9, 10, 11, 12, 13
@@ -30,8 +36,11 @@ elseif offer ~= true then
   make_offer(worker, unpack(offer, 1, 4))
 end
 
--- Split the permits off a running plain job. Returns the job up to its claim number, and the packed WORKER, CLAIMED and FINISHED
--- to append to that. `released` counts the jobs by their tail, which jobs that were claimed together share.
+-- Split the permits off a running plain job; `base.lua` describes the format. Returns two strings: the packed job up to and
+-- including its claim number, and the packed WORKER, CLAIMED and FINISHED that the caller appends to the first string.
+-- A job's tail is everything from WORKER on, and its last two bytes are its length. Jobs that were claimed together have the
+-- same tail, so each tail is decoded once. `released` has an entry for each tail, with the `permits` to release and the `total`
+-- of jobs.
 local function strip_permits(packed, released, ended_at)
   local high, low = packed:byte(-2, -1)
   local tail_length = high * 256 + low
@@ -68,6 +77,7 @@ local function finish_plain()
       if packed and not job_cache[id] then head, claims_before = plain_header(packed) end
       if head and claims_before + 1 == claim and not (result and #result > MAX_INLINE) then
         local ended = ended_at
+        -- A job that runs with permits ends with the seven bytes of PERMITS_MARK and two bytes of length.
         local mark, zero = packed:byte(-9, -8)
         if mark == 0xd3 and zero == 0 then -- the start of PERMITS_MARK
           packed, ended = strip_permits(packed, released, ended_at)
@@ -107,7 +117,7 @@ end
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 caller_promotes = true
 
-local unread = {} -- what `Unread.take` has returned
+local unread = {} -- for each job that leaves messages unread, the result of `Unread.take`
 
 -- The functions that record the completions in `ends`.
 local Ends = {}
@@ -116,12 +126,14 @@ local Ends = {}
 function Ends.requeue(id, job, ended)
   local outcome, listens, slack = ended[END_OUTCOME], ended[END_LISTENS], ended[END_SLACK]
   job[EXCUSED] = job[EXCUSED] + ended[END_EXCUSE]
+  -- The outcome 'again' with a cause is a failure that uses no attempt, which SPARED counts.
   if ended[END_CAUSE] and outcome == 'again' then job[SPARED] = (job[SPARED] or 0) + 1 end
   job[LOOKS] = ended[END_LOOKS] > 0 and ended[END_LOOKS] or nil
-  if outcome ~= 'released' or ended[END_TOOK] > 0 then job[EXPIRES] = nil end -- it has started
+  if outcome ~= 'released' or ended[END_TOOK] > 0 then job[EXPIRES] = nil end -- the job has started, so it can no longer expire
   if not ended[END_KEEPS_START] then job[AT_MOST_ONCE] = nil end
   local wait = ended[END_WAIT]
-  if listens and job[WOKEN] then wait = 0 end -- what it listens for came while it was running
+  if listens and job[WOKEN] then wait = 0 end -- the signal or child that the job waits for came while it was running
+  -- A requeued item of a batch is due `slack` later than its own time, which NOT_BEFORE keeps. See `Completion.slack`.
   if job[BATCH] then job[NOT_BEFORE] = slack and now + wait end
   if slack then wait = wait + slack end
   requeue(id, job, ended[END_REASON], wait, listens)
@@ -132,6 +144,7 @@ function Ends.finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
   local halts_sequence = job[HALT] and outcome == 'failed'
   local is_dropped = FINAL[outcome] and not ended[END_KEEP] and not halts_sequence
+  -- Whether the job's unread messages go to the next job with its unique key.
   local passes_on_messages
   if is_dropped then
     passes_on_messages = not job[CANCELLING]
@@ -160,7 +173,8 @@ function Ends.finish(id, job, ended)
   end
 end
 
--- Add a charge's units to those that its partition has used, if the partition is still stored.
+-- Add a charge's units to the units that its partition has used, if the partition is still stored. The partition's field 'keep'
+-- is the time until which to keep the record of its last start, and the charge's span extends that time.
 function Ends.charge(charge)
   local partition = Partitions.name(charge)
   local used, keep = unpack(call('HMGET', partition_key(partition), 'used', 'keep'))
@@ -171,7 +185,7 @@ function Ends.charge(charge)
   Partitions.request_recheck(partition)
 end
 
--- Record the completions in `ends`. One whose claim the worker no longer holds is stale.
+-- Record the completions in `ends`. A completion is stale if the worker no longer holds its claim.
 function Ends.record_all()
   local ids = {}
   for number, ended in ipairs(ends) do ids[number] = ended[END_ID] end
@@ -189,8 +203,9 @@ function Ends.record_all()
   end
 end
 
--- Claim these jobs, which the caller removes from their waitlists, and return how many fit `max_bytes`. Only arguments above
--- MAX_INLINE count, so plain jobs cost nothing extra.
+-- Claim these jobs in order until `max_bytes` is used up. Returns how many of the ids were handled, which the caller must
+-- remove from their waitlists. Only jobs with arguments longer than MAX_INLINE count against `max_bytes`, so plain jobs cost
+-- nothing extra.
 local function claim(ids)
   local moved = {} -- the number of claimed plain jobs, by packed task and queue
   local template = claim_template(worker)
@@ -220,7 +235,9 @@ local function claim(ids)
   return fitting
 end
 
--- Return whether one of these jobs, from the waitlists `taken`, has a limit or was held, or keys take turns in its band.
+-- Return whether the claim must be left to `admit`: one of these jobs has a limit or was held, or fairness keys take turns in
+-- one of their waitlists. `taken` is the second result of `peek_waitlists`. A waitlist's key without the base is its band in
+-- `Turns`.
 local function any_needs_admit(ids, taken)
   if plain_only[PLAIN_ONLY_BY_KEY] then
     for key in pairs(taken) do
@@ -267,9 +284,11 @@ local function claim_and_reply()
   if plain_only then
     flush()
     Partitions.flush()
+    -- Held jobs whose partitions are due for a recheck can be claimed only by `admit`.
     needs_admit = #Limits.due_partitions(plain_only[PLAIN_ONLY_NAMES], worker, 1) > 0
   end
   if limit > 0 and not needs_admit and call('HEXISTS', WORKERS, worker) == 1 then
+    -- An id whose job is missing yields no claim, so one round may not be enough.
     repeat
       local wanted = limit - #claimed
       local ids, taken, keys
@@ -282,6 +301,7 @@ local function claim_and_reply()
         needs_admit = plain_only and any_needs_admit(ids, taken)
         if needs_admit then break end
         local fitting = claim(ids)
+        -- If `max_bytes` ended the claim early, count again how many of the handled ids came from each waitlist.
         if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
         for key, total in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, total - 1) end
       end
@@ -292,6 +312,7 @@ local function claim_and_reply()
       if load(id)[STATE] == 'queued' then notify() end
     end
   end
+  -- In a reply of six values, the last three are the handover's partitions (none), `needs_admit` and the time until capacity.
   if skip and Skipping.unfinished then
     return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. pack({}, false, 0))
   end

@@ -1,12 +1,15 @@
 -- flags: allocates-memory
--- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged, and one whose
--- unique key is held is not added. If an id belongs to a different job, nothing is added and the result is that id. A dry run
--- only checks for that.
+-- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged. A job whose
+-- unique key is held by another job is not added. With `parents_checked`, the caller has made sure that all parents exist.
 --
--- Each of `jobs` is from `records.encode_job`. `batches` has plain jobs grouped by their common fields, as [task,
--- queue, priority, run_at, delay, ids, lengths], with no repeated id. ARGV[2] is the concatenation of their headers (the packed
--- fields before CREATED), which have the given lengths. Returns a flat list of indexes into `jobs` and the ids that hold those
--- jobs' keys; or, if a parent is unknown, -1 and the indexes of the job and the parent.
+-- Each entry of `jobs` comes from `records.encode_job`. `batches` has plain jobs, grouped by their common fields as [task,
+-- queue, priority, run_at, delay, ids, lengths], with no repeated id. A plain job's header is its packed fields before CREATED.
+-- ARGV[2] is the concatenation of all these headers, and `lengths` has the length of each.
+--
+-- The reply has one of three forms, whose indexes count from 0:
+-- - An id that already belongs to a different job. Nothing was added. A dry run checks only for such an id.
+-- - [-1, index of a job, index of its parent], if that parent is unknown. Nothing was added.
+-- - Otherwise a flat list of pairs, one for each job whose key was held: its index in `jobs`, and the id of the key's holder.
 
 local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
 
@@ -78,11 +81,13 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then notify() end
 end
 
+-- The field of a new job that names its request, after the NEW_… fields in `new_jobs.lua`.
 local NEW_REQUEST = 21
-local requests, changed = {}, {} -- by key, as `Lasting.request` returns them: all that were read, and those to store
+local requests, changed = {}, {} -- by request key, in the form of `Lasting.request`: all requests, and those to store
 
--- Like `add_one`, for a call of a request. A request may span several scripts of one transaction. If the request is a repeat,
--- nothing is added, and the result is the job that the original request has at this position, or else its last job.
+-- Like `add_one`, for a job that belongs to a request. A request may span several scripts of one transaction. If the request
+-- repeats an earlier request, nothing is added. The result is then the id of the earlier request's job at this position, or of
+-- its last job if it had fewer. The result is false if that id is the new job's own.
 local function add_call(new)
   local key, digest, first, position, span = unpack(new[NEW_REQUEST])
   if not requests[key] then
@@ -91,6 +96,7 @@ local function add_call(new)
   end
   local request = requests[key]
   local ids = request[REQUEST_JOBS]
+  -- `first` is the id of the request's first job. A repeat has another first job, or a position that is already filled.
   if request[REQUEST_ID] == first and position == #ids then
     ids[position + 1] = add_one(new) or new[NEW_ID]
     changed[key] = request

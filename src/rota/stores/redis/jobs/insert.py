@@ -49,7 +49,7 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
 
 
 def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
-    """Add a job by the cheapest script. Return false if it is not plain or its id is taken."""
+    """Add one job by the cheapest script. Return false if the job needs the general script, or if its id is taken."""
     if not records.is_plain(job):
         return _insert_item(client, job, now)
     values = (records.compact_id(job.id), job.task, job.queue, job.priority, job.run_at, job.delay)
@@ -57,7 +57,10 @@ def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
 
 
 def _insert_item(client: Client, job: NewJob, now: Micros | None) -> bool:
-    """Add an item of a batch by its own script. Return false if it is not otherwise plain, is due, or its id is taken."""
+    """Add an item of a batch by its own script.
+
+    Return false, and add nothing, if the job is no item, has options that a plain job lacks, is already due, or has a taken id.
+    """
     if (group := records.plain_item_group(job)) is None:
         return False
     values = (records.compact_id(job.id), job.task, job.queue, job.run_at, job.delay, job.context, *astuple(group))
@@ -79,6 +82,7 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
             links += sum(len(job.after) for job in chunk)
             ids.append([job.id for job in chunk])
             heads, single, groups = records.encode_jobs(chunk)
+            # A stored id may be a harmless repeat of the same job. A dry run tells that from a collision.
             if _any_taken(client, ids[-1]):
                 dry_run = True
                 _check(client.run("insert", single, groups, dry_run, now=now, packed=heads))
@@ -103,7 +107,7 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
 
 
 def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str], now: Micros | None) -> None:
-    """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert."""
+    """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert. `seen` has the earlier chunks' ids."""
     earlier: set[str] = set()
     outside: dict[str, str] = {}  # the parents that must be stored already, each with one of its followers
     lasting = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]

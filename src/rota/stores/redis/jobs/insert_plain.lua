@@ -1,21 +1,24 @@
 -- flags: allocates-memory, skips-transfer-lock
--- Insert one plain job: [now, id, task, queue, priority, run_at, delay]. ARGV[2] is its header, the packed fields before
--- CREATED. If its id is taken, nothing changes and the result is false.
+-- Insert one plain job: [now, id, task, queue, priority, run_at, delay]. ARGV[2] is the job's header, the packed fields before
+-- CREATED. If the id is taken, nothing changes and the result is false.
 --
 -- For a single job, the batching in `insert` costs more than the writes, so this script writes directly and builds keys inline.
 -- It checks the transfer lock itself.
 --
--- If the queue is empty and an idle worker has offered to run the job, it is claimed for that worker and delivered to it. The
--- message is the job's reply, or [reply, permits].
+-- If the queue is empty and an idle worker has offered to run the job, the script claims the job for that worker and publishes
+-- it on the worker's channel. The message is the job in the form of `job_reply`, or [that reply, permits] if the job took a
+-- permit.
 
 local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
 local header, on_cluster = ARGV[2], ARGV[3]
 local key = base .. ':queued:' .. priority .. ':' .. queue
+-- This set exists while fairness keys take turns in the waitlist; see `turns.lua`.
 local fair_set = base .. ':turns:queued:' .. priority .. ':' .. queue
 
--- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist adds 1 to the sum, the idle workers 2,
--- and the lock and the fair set 4 each. Those two are rare, and share a weight: the lock is then read to tell them apart.
+-- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist adds 1 to the sum, the idle workers add
+-- 2, and the lock and the fair set add 4 each. The lock and the fair set share a weight because both are rare. If either
+-- exists, the lock is read to tell them apart. The lock's field 'words' is its error message.
 local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK,
   fair_set, fair_set, fair_set, fair_set)
 local others_wait = found % 2 == 1
@@ -32,13 +35,15 @@ call('ZADD', ALL, 0, id)
 
 local function count_one() call('HINCRBY', COUNTS, queue .. '\0' .. task .. '\0' .. state, 1) end
 
--- Sample a few offers and deliver the job to the first valid one. A dead worker has no subscription or an expired lease.
+-- Sample a few offers and deliver the job to the first worker whose offer is valid. Returns true if the job was delivered. A
+-- dead worker is recognized by its expired lease or its missing subscription.
 local function deliver()
   local MAX_OFFER_AGE = 10 * 1000000 -- an older offer may be from a hung worker; a healthy one renews it
   local offers, leases, channel_prefix = base .. ':offers', base .. ':leases', base .. ':ring:'
 
-  -- Return whether a limit without a key can spare a permit, and holds no job that must come first. As with prefetching, the
-  -- job may not start at once: a frozen worker would keep the permit until its lease expires.
+  -- Return whether a limit without a key can spare a permit, and holds no job that must come first. `declared` is the limit's
+  -- size unless LIMITS overrides it, and 'closed' is the end of a cooldown. The bound is the same as for prefetching, because a
+  -- delivered job may not start at once either: a frozen worker would keep the permit until its lease expires.
   local function has_free_permit(name, declared)
     local running, held, closed = unpack(call('HMGET', partition_key(name .. '\0'), 'running', 'held', 'closed'))
     local size = tonumber(call('HGET', LIMITS, name)) or declared
@@ -46,7 +51,9 @@ local function deliver()
     return not held and is_open and (tonumber(running) or 0) < Limits.prefetch_capacity(size)
   end
 
-  -- Return whether an offer, as `make_offer` stores it, covers this job. Also returns the job's permits, if it needs any.
+  -- Return whether an offer covers this job, and the job's permits if it needs any. The parameters are the values that
+  -- `make_offer` stores. An offer with `limited` tasks has its queues in `plain_queues`, and any other offer has them in
+  -- `queues`.
   local function offer_applies(queues, since, plain_queues, limited, deliverable)
     local is_real_clock = not input[1] -- age is meaningless with a simulated clock
     if is_real_clock and now - since > MAX_OFFER_AGE then return false end
@@ -66,8 +73,9 @@ local function deliver()
   end
 
   -- Return whether the channel has a subscriber on this node. A message also reaches subscribers on other nodes, such as a
-  -- demoted primary, but PUBLISH does not count them. Such a worker would run a job that stays queued. Outside a cluster, the
-  -- user need not have the permission for this check.
+  -- demoted primary, but PUBLISH does not count them. The script would take the delivery for failed and leave the job queued,
+  -- while such a worker ran it. Outside a cluster, the Redis user need not have the permission for this check, and a refused
+  -- check passes.
   local function listens_here(channel)
     local subscribers = redis.pcall('PUBSUB', on_cluster and 'SHARDNUMSUB' or 'NUMSUB', channel)[2]
     if subscribers then return subscribers > 0 end
@@ -85,6 +93,7 @@ local function deliver()
       if permits then message = array(2) .. message .. pack(permits) end
       if listens_here(channel) and call(PUBLISH, channel, message) > 0 then
         local updated = packed .. '\1' .. claim_template(worker, permits).tail -- '\1' is the packed claim number
+        -- Take the permit. A partition is listed in PARTITIONS when it gets its first running job.
         local partition = permits and permits[1][1] .. '\0'
         if partition and call('HINCRBY', partition_key(partition), 'running', 1) == 1 then
           call('ZADD', PARTITIONS, 0, partition)
@@ -101,10 +110,12 @@ end
 
 if state == 'scheduled' then
   call('ZADD', base .. ':scheduled', due, id)
-  -- If another job is due first, workers read their timers again at that time.
+  -- Wake idle workers only if this job is the next to become due. Otherwise they read their timers again when the earlier job
+  -- is due.
   any_idle = any_idle and call('ZCOUNT', base .. ':scheduled', now + 1, due) == 1
 else
   local priorities = base .. ':queued:priorities:' .. queue
+  -- A queue without registered priorities has no queued jobs, so a delivery overtakes none.
   if any_idle and call('EXISTS', priorities) == 0 and deliver() then return DONE end
   call('ZADD', key, due, id)
   if locked_or_fair then -- not locked, so fairness keys take turns here; the job joins them under the empty key

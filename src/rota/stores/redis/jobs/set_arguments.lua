@@ -1,5 +1,6 @@
 -- flags: allocates-memory
--- Replace the arguments of a failed or cancelled job: [now, id, expected, args]. Returns whether it now has `args`.
+-- Replace the arguments of a failed or cancelled job, if they still equal `expected`: [now, id, expected, args]. Returns
+-- whether the job now has `args`.
 
 local id, expected, args = unpack(input, 2, 4)
 local job = load(id)

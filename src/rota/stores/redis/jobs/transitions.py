@@ -26,8 +26,8 @@ def change(
     if transition not in (Transition.CANCEL, Transition.RETRY, Transition.DELETE):
         raise ValueError(f"{transition} is not a change that can be requested: use cancel, retry or delete")
     changes: dict[str, Changed] = {}
-    # Retried jobs rejoin their sequences oldest first, or a job could stand ahead of its own parent. Others are removed newest
-    # first, so that a follower is gone before the removal of its parent could start it.
+    # Retried jobs rejoin their sequences oldest first, because otherwise a job could stand ahead of its own parent. Jobs are
+    # cancelled or deleted newest first, so that a follower is gone before the removal of its parent could start it.
     ordered = _oldest_first(client, ids) if transition is Transition.RETRY else sorted(set(ids), reverse=True)
     for batch in batched(ordered, _STEP):
         compact = [compact_id(id) for id in batch]

@@ -1,5 +1,6 @@
 -- flags: none
--- Have the end of these jobs published, and return the ids of those that have finished or do not exist: [now, ids].
+-- Mark these jobs as awaited, so that a message is published when each of them ends: [now, ids]. Returns the ids of the jobs
+-- that have already finished or do not exist.
 
 local ids = input[2]
 

@@ -1,6 +1,7 @@
 -- flags: skips-transfer-lock
--- Write a key of `KeyValues` at the server's memory limit: [now, command, key, options]. The command is INCR, or SET with the
--- value in ARGV[2]. Returns the command's reply, or nil if it sets nothing.
+-- Write a key of `KeyValues` even though the server is at its memory limit: [now, command, key, options]. The empty write in
+-- `base.lua` lets the command through. The command is INCR, or SET with the value in ARGV[2]. Returns the command's reply, or
+-- nil if SET sets nothing.
 
 local command, key, options = unpack(input, 2, 4)
 local value = ARGV[2]

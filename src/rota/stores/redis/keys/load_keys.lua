@@ -1,6 +1,6 @@
 -- flags: skips-transfer-lock
--- Import lasting keys: [now, lock_id, keys], each [task, key, id, created at, expires at, digest, jobs].
--- Returns whether the store has this lock.
+-- Import lasting keys: [now, lock_id, keys], each [task, key, id, created at, expires at, digest, jobs]. Returns whether the
+-- store has the transfer lock `lock_id`; if not, nothing changes.
 
 local lock_id, keys = unpack(input, 2, 3)
 

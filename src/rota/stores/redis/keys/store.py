@@ -1,4 +1,4 @@
-"""Reads and prunes lasting keys in Redis. The insert scripts take them."""
+"""Reads and prunes lasting keys in Redis. The insert scripts create them."""
 
 from __future__ import annotations
 
@@ -44,7 +44,8 @@ class RedisKeys(RedisFeature):
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
         client = self._ready()
         after_task, after_key = after
-        start = f"[{after_task}\0{after_key}\1".encode()  # the member of that key itself continues with NUL
+        # Start after the member of the key `after`, which continues with NUL and so sorts before the byte 1.
+        start = f"[{after_task}\0{after_key}\1".encode()
         found = client.send(b"ZRANGEBYLEX", client.key("lasting_keys"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
         assert isinstance(found, list)
         return [_key(member.decode()) for member in found]
@@ -56,6 +57,7 @@ class RedisKeys(RedisFeature):
         client = self._ready()
         for batch in batched(keys):
             entries = [_encode_key(key) for key in batch]
+            # The script returns false unless the store has this lock. `check_held` then raises, unless the lock is back.
             while not msgpack.decode(client.run("load_keys", seal, entries), type=bool):
                 transfer_lock.check_held(current_lock(client), seal)
 

@@ -1,13 +1,15 @@
 -- flags: allocates-memory
--- Save the logs of a worker's last claims: [now, worker, ids, logs, max_runs]. A log is [claim, attempt, data, jobs], and is
--- that of the next `jobs` of `ids`. Empty data deletes it.
+-- Save the logs of a worker's last claims: [now, worker, ids, logs, max_runs]. A log is [claim, attempt, data, jobs], where
+-- `jobs` is a count: the log belongs to that many consecutive entries of `ids`, after the entries of the previous log. Empty
+-- data deletes the stored log of that claim. A job keeps at most `max_runs` logs.
 
 local worker, ids, logs, max_runs = unpack(input, 2, 5)
 local running = call('HMGET', running_key(worker), unpack(ids))
 local saved = {}
 local last = 0 -- the position in `ids` of the previous log's last job
 
--- Return the number of a job's last claim, unless another worker has or had it.
+-- Return the last claim number of the job `ids[number]`, or nil if the job is gone or names another worker. A running plain job
+-- need not be decoded.
 local function own_claim(number)
   if running[number] then
     local head, claims_before = plain_header(running[number])

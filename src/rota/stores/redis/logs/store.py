@@ -27,7 +27,7 @@ class RedisLogs(RedisFeature):
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         client = self._ready()
         for batch in batched(logs):
-            # Consecutive jobs with the same log, such as the items of a batch, send it once with their number.
+            # Consecutive jobs may have the same log, as the items of a batch do. It is sent once, with the count of jobs.
             alike = [(*stored, len(list(same))) for stored, same in groupby(batch, _stored_part)]
             client.run("save_logs", worker, [compact_id(log.job) for log in batch], alike, MAX_RUNS)
 

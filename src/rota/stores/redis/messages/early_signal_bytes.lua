@@ -1,5 +1,6 @@
 -- flags: read-only
--- Return whether a signal would be early, and if so the size of the early signals that the job has: [now, id, name].
+-- Return whether a signal would be early and, if so, the total size of the early signals that the job already has: [now, id,
+-- name].
 
 local id, name = unpack(input, 2, 3)
 

@@ -1,6 +1,6 @@
 -- flags: allocates-memory
--- Append a message to an inbox and wake its job: [now, id, inbox, value, max_size, posted]. Returns a `Posted`, or nil if the job
--- has finished or does not exist, and the job's state.
+-- Append a message to an inbox and wake its job: [now, id, inbox, value, max_size, posted]. `posted` is as in
+-- `Messages.append`. Returns a `Posted` and the job's state. The `Posted` is nil if the job has finished or does not exist.
 
 local id, inbox, value, max_size, posted = unpack(input, 2, 6)
 

@@ -1,5 +1,6 @@
 -- flags: allocates-memory
--- Post a message to the job that holds a key, or to a new one: [now, envelope, max_size, id_for]. Returns a `Delivery`.
+-- Post a message to the job that holds a unique key, or to a new job: [now, envelope, max_size, id_for]. Returns a `Delivery`.
+-- If the message has an id, a lasting key with the empty task remembers that id for the duration `id_for`.
 
 local envelope_text, max_size, id_for = unpack(input, 2, 4)
 local envelope = Unread.decode(envelope_text)

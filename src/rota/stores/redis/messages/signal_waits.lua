@@ -8,14 +8,16 @@ if (tonumber(call('HGET', VERSION, 'needs')) or 1) < SIGNALS_VERSION then return
 
 local function has_link(id, name, n) return call('HEXISTS', Links.key(id), Links.field(name, n)) == 1 end
 
--- A job adds a mark whenever it cancels a wait or calls it again; see `rota.rules.steps.names.cancel_mark`.
+-- A job adds a mark whenever it cancels a wait or calls it again, so an odd number of marks means that the wait is cancelled.
+-- See `rota.rules.steps.names.cancel_mark`.
 local function is_cancelled(id, name)
   local marks = 0
   while has_link(id, '\31seen\31' .. name .. '\31' .. marks, 0) do marks = marks + 1 end
   return marks % 2 == 1
 end
 
--- Return whether a packed job's array is long enough to have LISTENING. Most are not, and need not be decoded.
+-- Return whether a packed job's array is long enough to have LISTENING. Most jobs are shorter, and need not be decoded. 0xdc
+-- begins an array of 16 or more values, whose length is in the next two bytes.
 local function may_listen(packed) return packed:byte() == 0xdc and packed:byte(3) >= LISTENING end
 
 local ending = SIGNAL .. '\0order'

@@ -30,7 +30,7 @@ else:
     explained_waits = LazyModule("rota.rules.explain.waits")
 
 _MAX_EXAMINED = 10 * MAX_PER_SCRIPT
-"""The scheduled jobs with a due time, and again those without, among which waits are looked for unless the limit is higher."""
+"""How many scheduled jobs with a due time `signal_waits` examines, and how many without. A higher `limit` raises this."""
 _delivery = msgpack.Decoder(tuple[Posted, str | None]).decode
 _first_links = msgpack.Decoder(list[tuple[str, int, State, str | None, Micros | None]]).decode
 _posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
@@ -118,7 +118,11 @@ def _listener_ids(client: Client, most: int) -> list[str]:
 
 
 def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:
-    """Return about `most` jobs that are due first, as many more of those without a due time, and whether that is all."""
+    """Return the ids of scheduled jobs, and whether these are all the scheduled jobs.
+
+    A first round reads about `most` jobs that are due first. A second round reads about as many of the jobs that are due
+    `NEVER`.
+    """
     ids: list[str] = []
     score, last = None, None  # the position after which the next page starts
     complete = True

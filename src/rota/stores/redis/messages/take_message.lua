@@ -1,6 +1,7 @@
 -- flags: none
--- Make the oldest message of an inbox the signal of a running job's wait, unless that has one or has timed out: [now, worker, id,
--- claim, known, inbox, wait]. Returns an `Appended`.
+-- Move the oldest message of an inbox to a running job's wait, as that wait's signal: [now, worker, id, claim, known, inbox,
+-- wait]. Nothing changes if the wait already has a signal or has timed out, or if the inbox is empty. `known` is as in
+-- `Links.has_all`. Returns an `Appended`.
 
 local worker, id, claim, known, inbox, wait = unpack(input, 2, 7)
 
@@ -20,6 +21,7 @@ end
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
+-- Link 1 of a wait is its signal or its timeout.
 if Links.load(id, Links.field(wait, 1)) then return done(pack('saved')) end
 local first, last = unpack(call('HMGET', counts, inbox .. '\0first', inbox .. '\0last'))
 for n = tonumber(first) or 1, tonumber(last) or 0 do

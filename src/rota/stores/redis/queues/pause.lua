@@ -1,5 +1,6 @@
 -- flags: none
--- Pause a queue: [now, queue, until, duration, by]. A queue that is already paused keeps its original start time.
+-- Pause a queue: [now, queue, until, duration, by]. The pause ends at `until`, or else after `duration`, or never if both are
+-- nil. A queue that is already paused keeps its original start time.
 
 local ENDS_AT, PAUSED_BY = 2, 3 -- a pause is [paused at, until, by]
 
@@ -12,7 +13,7 @@ if not pause or has_ended then pause = {now} end
 pause[ENDS_AT] = ends_at
 pause[PAUSED_BY] = by
 call('HSET', PAUSES, queue, whole_record(pause, 3))
-call('DEL', OFFERS) -- they predate the pause; notified workers offer again
+call('DEL', OFFERS) -- the offers predate the pause; the notified workers offer again
 Partitions.recheck_after_pause(queue)
 notify()
 return done(pack(nil))

@@ -1,5 +1,6 @@
 -- flags: read-only
--- Return the current time and every pause that was not resumed by hand: [now].
+-- Return the current time and every pause that was not resumed by hand, even if it has ended: [now]. Each is [queue, [paused
+-- at, until, by]].
 
 local reply = {}
 local pauses = call('HGETALL', PAUSES)

@@ -1,5 +1,6 @@
 -- flags: read-only
--- Count the jobs in final states that are older than an age, except halted ones: [now, ages], each [state, age].
+-- For each [state, age] in `ages`, count the jobs that reached that final state more than `age` ago: [now, ages]. Halted jobs
+-- are not counted.
 
 local ages = input[2]
 local counts = {}

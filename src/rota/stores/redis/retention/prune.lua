@@ -1,10 +1,14 @@
 -- flags: none
--- Delete up to `limit` jobs that reached a final state more than `age` ago: [now, state, age, limit, offset]. Returns how
--- many were deleted, whether there may be more, and how many were passed over because they are halted.
+-- Delete jobs that reached a final state more than `age` ago. The script has two modes. In both, it skips the first `offset`
+-- jobs, which earlier calls have left in place, and examines the next `limit`.
 --
--- With [since, tasks, others, dry run, most] after these, it examines `limit` jobs that finished from `since` on, and deletes
--- up to `most` that this `PruneRule` selects. After the first two values it then returns the finish time that it has reached,
--- and how many jobs of that time it has left.
+-- Without a rule: [now, state, age, limit, offset]. All examined jobs are deleted, except halted jobs. Returns the number of
+-- deleted jobs, whether there may be more, and the number of halted jobs that were passed over.
+--
+-- With a `PruneRule`: [now, state, age, limit, offset, since, tasks, others, dry run, most]. The script examines jobs that
+-- finished at or after `since`, and deletes up to `most` jobs that the rule selects. Returns the number of deleted jobs,
+-- whether there may be more, the finish time that was reached, and how many jobs with exactly that time were left in place. The
+-- last two values are the next call's `since` and `offset`.
 
 local state, age, limit, offset, since, tasks, others, dry_run, most = unpack(input, 2, 10)
 local has_rule = tasks ~= nil
@@ -26,12 +30,14 @@ local function rule_selects(job)
 end
 
 fetch(ids)
+-- If none of these jobs has followers, one command here saves `Links.keep_outcome` a check for each job.
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = Links.followers_key(id) end
 if #ids > 0 and call('EXISTS', unpack(followers_keys)) == 0 then may_be_followed = false end
 
 for _, id in ipairs(ids) do
   if deleted == most then
+    -- The next call starts at this job's finish time.
     reached, tied = tonumber(call('ZSCORE', key, id)), 0
     break
   end
@@ -48,7 +54,8 @@ for _, id in ipairs(ids) do
   elseif Links.is_halted(job) then
     halted[#halted + 1] = {id = id, finished_at = job[FINISHED]}
   elseif job[STATE] == state then
-    if job[PLAIN] and job[CLAIM] == 1 then -- it has no attempt records, texts or links, so one command deletes all such jobs
+    if job[PLAIN] and job[CLAIM] == 1 then
+      -- A plain job with one claim has no attempt records, texts or links, so one command deletes all such jobs.
       Links.keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])
       count(job, -1)
       remove(ALL, id)
@@ -73,6 +80,7 @@ if has_rule then
   if reached == since then tied = offset + tied end -- earlier calls left jobs of the same time
   return done(record(deleted, #ids == limit, reached, tied))
 end
+-- Remove the whole page from the index with one command, and then put the halted jobs back.
 if #ids > 0 then call('ZREMRANGEBYRANK', key, offset, offset + #ids - 1) end
 for _, each in ipairs(halted) do call('ZADD', key, each.finished_at, each.id) end
 return done(record(deleted, #ids == limit, #halted))

@@ -30,7 +30,8 @@ class RedisRetention(RedisFeature):
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         deleted = transitions.prune(self._ready(), ages, limit, now)
         is_behind = 0 < limit <= sum(deleted.values())
-        if not is_behind or monotonic() >= self._maintain_by:  # these take more round trips than the batch
+        # Maintenance takes more round trips than the batch of jobs, so it runs only at intervals while there is a backlog.
+        if not is_behind or monotonic() >= self._maintain_by:
             self._maintain_by = monotonic() + _MAINTENANCE_INTERVAL
             limits.prune_partitions(self._client, now)
             keys.prune(self._client, now)

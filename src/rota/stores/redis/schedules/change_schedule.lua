@@ -1,9 +1,11 @@
 -- flags: allocates-memory
--- Change the records under one field if they are unchanged since they were read:
--- [now, field, revision, action, stored, before, after, purge]. Returns whether they were unchanged.
+-- Change the declared and the stored schedule under one field, if both are unchanged since they were read: [now, field,
+-- revision, action, stored, before, after, purge]. Returns whether they were unchanged.
 --
 -- `action` is what happens to the stored schedule: "keep", "delete" or "put". With "put", `stored` is [text, next run, required
--- layout]. `before` and `after` are states of the declared schedule. Without `after` it is kept, or with `purge` deleted.
+-- layout].
+-- `before` is the declared schedule as it was read, and `after` replaces it. If `after` is nil, the declared schedule is kept,
+-- unless `purge` deletes it.
 
 local field, revision, action, stored, before, after, purge = unpack(input, 2, 8)
 if not has_revision(field, revision) then return done(pack(false)) end

@@ -1,5 +1,5 @@
 -- flags: none
--- Delete a stored schedule if it is unchanged since it was read, and return whether it was: [now, field, revision].
+-- Delete a stored schedule if it still has this revision: [now, field, revision]. Returns whether it had.
 
 local field, revision = input[2], input[3]
 local unchanged = has_revision(field, revision)

@@ -1,6 +1,7 @@
 -- flags: allocates-memory
--- Advance a schedule if it is unchanged since it was read, and insert its job: [now, before, after, job]. Returns whether it
--- advanced, and the holder of the job's unique key.
+-- Advance a declared schedule from `before` to `after`, unless it has changed since it was read, and insert its job: [now,
+-- before, after, job]. Returns whether the schedule advanced, and the id of another job that holds the job's unique key, if
+-- any.
 
 local before, after, new = unpack(input, 2, 4)
 if new_job_collides(new) then

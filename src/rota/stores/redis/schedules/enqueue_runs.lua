@@ -1,6 +1,7 @@
 -- flags: allocates-memory
--- Advance each stored schedule that is unchanged since it was read, and insert its job: [now, runs], each [field, revision, text,
--- next run, job]. Returns for each whether it advanced, and the holder of its job's unique key.
+-- Advance each stored schedule that is unchanged since it was read, and insert its job: [now, runs]. A run is [field, revision,
+-- text, next run, job], and its job may be nil. For each run, returns whether the schedule advanced, and the id of another job
+-- that holds the job's unique key, if any.
 
 local runs = input[2]
 local reply = {}

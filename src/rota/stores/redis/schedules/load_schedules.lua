@@ -1,5 +1,6 @@
 -- flags: skips-transfer-lock
--- Import schedules from another store: [now, lock_id, schedules]. Returns whether the store has this lock.
+-- Import declared schedules from another store: [now, lock_id, schedules]. Returns whether the store has the transfer lock
+-- `lock_id`; if not, nothing changes.
 
 local lock_id, schedules = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(false)) end

@@ -1,6 +1,6 @@
 -- flags: skips-transfer-lock
 -- Import stored schedules: [now, lock_id, schedules], each [field, text, next run, required layout]. Returns whether the store
--- has this lock.
+-- has the transfer lock `lock_id`; if not, nothing changes.
 
 local lock_id, schedules = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(false)) end

@@ -1,5 +1,6 @@
 -- flags: none
--- Update the schedules that are unchanged since they were read: [now, changes], each [before, after]. Returns whether each was.
+-- Update the declared schedules that are unchanged since they were read: [now, changes], each [before, after]. Returns whether
+-- each schedule was updated.
 
 local changes = input[2]
 local reply = {}

@@ -53,6 +53,7 @@ class RedisSchedules(RedisFeature):
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         client = self._ready()
+        # Read, change and write back. If another process changes the schedule meanwhile, the write fails and the loop repeats.
         while True:
             at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
             before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
@@ -65,7 +66,8 @@ class RedisSchedules(RedisFeature):
             if action == "keep" and keeps_declared:
                 return False
             revision = None if text is None else text[:_REVISION_LENGTH]
-            if action == "delete" and keeps_declared:  # this script also runs in a server that is out of memory
+            # Unlike `change_schedule.lua`, `delete_schedule.lua` runs even at the server's memory limit.
+            if action == "delete" and keeps_declared:
                 reply = client.run("delete_schedule", _field(key), revision, now=now)
             else:
                 new = None if keeps_declared else after.declared
@@ -120,7 +122,7 @@ class RedisSchedules(RedisFeature):
 def _stored_action(
     exists: bool, before: StoredSchedule | None, after: StoredSchedule | None
 ) -> Literal["keep", "delete", "put"]:
-    """Return what a change does to the stored schedule. One that cannot be decoded exists although `before` is `None`."""
+    """Return what a change does to the stored schedule. If that cannot be decoded, `exists` is true but `before` is `None`."""
     if after is None:
         return "delete" if exists else "keep"
     return "keep" if after == before else "put"

@@ -1,6 +1,6 @@
 -- flags: none
--- Store those of a running job's links without parents that do not exist: [now, worker, id, claim, links, known], each
--- [name, n, outcome, result]. Returns an `Appended`.
+-- Add links without parents to a running job, except links that it already has: [now, worker, id, claim, links, known]. Each of
+-- `links` is [name, n, outcome, result], and `known` is as in `Links.has_all`. Returns an `Appended`.
 
 local worker, id, claim, links, known = unpack(input, 2, 6)
 
@@ -14,6 +14,7 @@ for _, each in ipairs(links) do
     Links.add(id, name, n, {nil, false, false, outcome, result})
   end
 end
+-- The job has started, so it can no longer expire.
 job[LINKED], job[EXPIRES] = true, nil
 save(id, job)
 Links.publish(id)

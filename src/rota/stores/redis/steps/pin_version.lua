@@ -1,6 +1,6 @@
 -- flags: none
--- Give a running job a version unless it has one: [now, worker, id, claim, version]. Returns its version, or nil unless the
--- worker holds the claim.
+-- Give a running job a version unless it has one: [now, worker, id, claim, version]. Returns the job's version, or nil if the
+-- worker does not hold the claim.
 
 local worker, id, claim, version = unpack(input, 2, 5)
 

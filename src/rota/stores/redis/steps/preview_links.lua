@@ -1,5 +1,6 @@
 -- flags: read-only
--- Return those of a job's links that exist, each after its index and with its result cut: [now, id, [name, n], bytes].
+-- Preview some of a job's links: [now, id, places, bytes], where a place is [name, n]. For each link that exists, returns its
+-- index in `places`, counted from 0, followed by the link's fields. Results are cut to about `bytes` bytes.
 
 local id, places, bytes = unpack(input, 2, 4)
 local reply = {}

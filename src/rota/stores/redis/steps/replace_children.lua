@@ -13,6 +13,7 @@ for _, each in ipairs(children) do
   if link and link[OUTCOME] == 'cancelled' and link[LINK_REASON] == MISSING then
     Links.remove(id, Links.field(name, n), link)
     add_one(child)
+    -- The link to a child is not strict, and takes the child's result.
     Dependencies.link_parent(id, job, name, n, child[NEW_ID], false, true)
   end
 end

@@ -1,6 +1,8 @@
 -- flags: none
--- Retry a job that forgets some of its links: [now, id, only, claim, names, items, signals], as in `rota.model.Restart`.
--- Returns the job's state before and after like `change`, or nil if it has been claimed since.
+-- Retry a job and delete some of its links: [now, id, only, claim, names, items, signals]. `only` lists the eligible states, or
+-- is nil for all. The last four arguments are the fields of `rota.model.Restart`.
+-- Returns the job's state before and after, like `change`. Returns nil if the job has been claimed again since `claim` was
+-- read.
 
 local id, only, claim, names, items, signals = unpack(input, 2, 7)
 

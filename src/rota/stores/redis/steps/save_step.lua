@@ -1,11 +1,12 @@
 -- flags: allocates-memory
 -- Save a step of a running job and insert its children: [now, worker, id, claim, name, result, children, offset, known,
--- first_child]. Many children take several calls in one transaction, each with the number of children before its own and the id
--- of the very first. Returns an `Appended`.
+-- first_child]. `known` is as in `Links.has_all`. Returns an `Appended`.
+-- A step with many children takes several calls in one transaction. `offset` is the number of children in the earlier calls,
+-- and `first_child` is the id of the step's very first child.
 
 local worker, id, claim, name, result, children, offset, known, first_child = unpack(input, 2, 10)
 
--- A full server refuses new jobs, but not the record of work that is done.
+-- At its memory limit, the server must refuse new jobs, but must still record work that is done.
 if #children == 0 then bypass_memory_limit() end
 
 local job = load(id)
@@ -17,14 +18,16 @@ if offset == 0 then
   require_version(WORKFLOWS_VERSION)
   Links.add(id, name, 0, {nil, false, false, 'succeeded', result})
 else
-  -- A later call adds its children only if the first call saved this step, and they have not been added before.
+  -- A later call adds its children only if the first call saved this step, and if these children have not been added before.
   local first = Links.load(id, Links.field(name, 1))
   local is_same_step = first and first[PARENT] == first_child
   if not is_same_step or Links.load(id, Links.field(name, offset + 1)) then return done(pack('saved')) end
 end
+-- The job has started, so it can no longer expire.
 job[LINKED], job[EXPIRES] = true, nil
 for number, child in ipairs(children) do
   add_one(child)
+  -- The link to a child is not strict, and takes the child's result.
   Dependencies.link_parent(id, job, name, offset + number, child[NEW_ID], false, true)
 end
 save(id, job)

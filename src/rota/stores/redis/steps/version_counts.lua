@@ -3,7 +3,8 @@
 
 local MAX_EXAMINED = 100
 
--- Return the first job of a group. One whose key was deleted has left its entry behind.
+-- Return the id and record of a group's first job. This steps over stale entries, which a job leaves if its Redis key is
+-- deleted.
 local function first_job(key, version)
   for _, id in ipairs(call('ZRANGE', key, 0, MAX_EXAMINED - 1)) do
     local job = load(id)

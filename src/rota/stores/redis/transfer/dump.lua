@@ -1,6 +1,7 @@
 -- flags: read-only
--- Export jobs in id order: [now, after, limit, max_bytes]. Stops at `max_bytes`, but returns at least one job. Returns the id
--- to continue after if no id in the page had a job (else nil), and the jobs with their attempts, causes and logs.
+-- Export jobs in id order: [now, after, limit, max_bytes]. Stops at `max_bytes`, but never before the first job. Returns two
+-- values. The first is normally nil, but if the jobs of a full page of ids are all missing, it is the id to continue after. The
+-- second is the list of jobs, each with its attempts, causes and logs.
 
 local after, limit, max_bytes = input[2], input[3], input[4]
 local reply, bytes = {}, 0

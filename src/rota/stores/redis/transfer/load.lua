@@ -1,8 +1,10 @@
 -- flags: allocates-memory, skips-transfer-lock
--- Import jobs from another store, all or none: [now, lock_id, jobs], where a job is [id, fields, attempts, links, ticket, kept,
--- uses_signals, logs]. Existing ids are left unchanged.
--- Returns the number of new jobs; or the id of an unfinished job that holds a needed unique key; or nil if the
--- store does not have this lock.
+-- Import jobs from another store, all or none: [now, lock_id, jobs]. A job is [id, fields, attempts, links, ticket, kept,
+-- uses_signals, logs], where `ticket` is its place in its sequence and `kept` has the kept outcomes of its parents. A job whose
+-- id exists is left unchanged. The reply is one of:
+-- - the number of new jobs
+-- - the id of an unfinished job that holds a unique key which an imported job needs
+-- - nil, if the store does not have the transfer lock `lock_id`
 
 local lock_id, jobs = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
@@ -24,7 +26,8 @@ for _, each in ipairs(jobs) do
   end
 end
 
--- `promote` looks at the parents, because they may be loaded later. They are marked as awaited now, in case one ends first.
+-- Store an imported job's links. Its parents may be loaded later, so their states are left for `promote` to examine. The
+-- parents are marked as awaited now, in case one of them ends before that.
 local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and Links.holds_place(job) then call('ZADD', Links.sequence_key(job[SEQUENCE]), ticket or 0, id) end

@@ -44,6 +44,7 @@ class RedisTransfer(RedisFeature):
     def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
         client = self._ready()
         start = None if after is None else records.compact_id(after)
+        # A page whose jobs are all missing is empty although more jobs may follow. `start` then says where to continue.
         while True:
             start, dumped = _dumped(client.run("dump", start, min(limit, MAX_PER_SCRIPT), _MAX_REPLY_BYTES))
             if dumped or start is None:

@@ -1,6 +1,6 @@
 -- flags: none
--- Store a request for those of these workers that take requests: [now, workers, request]. Only a stop follows a stop. Returns
--- their ids.
+-- Store a request for those of these workers that take requests: [now, workers, request]. A request replaces the worker's
+-- previous request, except that only another stop can replace a stop. Returns the ids of the workers that got the request.
 
 local workers, request = input[2], input[3]
 local asked = {}

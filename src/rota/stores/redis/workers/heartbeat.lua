@@ -1,10 +1,13 @@
 -- flags: none
--- Renew a worker's lease, store progress and check the jobs that it reports: [now, worker, reports, supports], where a report
--- is [id, claim, progress]. Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs,
--- the layout version that a process must support, and the last request to the worker.
+-- Renew a worker's lease, store progress and check the jobs that the worker reports: [now, worker, reports, supports]. A report
+-- is [id, claim, progress], and `supports` is the worker's layout version.
+-- Returns whether the worker is registered, the ids of its lost jobs, the ids of its cancelled jobs, the layout version that a
+-- process must support, and the last request to the worker.
 
--- A worker that was shut out has no row to read its lease from, and needs one while it finishes its jobs.
+-- The lease of a worker that `require_version` has unregistered. Such a worker has no row to read its own lease from, but needs
+-- a lease while it finishes its jobs.
 local OUTDATED_LEASE = 60000000
+-- How many random workers each heartbeat checks for an earlier release.
 local WORKER_SAMPLE = 10
 
 local worker, reports, supports = unpack(input, 2, 4)
@@ -32,6 +35,7 @@ if row then
     end
   end
 elseif needs and needs > supports then
+  -- XX adds no new lease, and GT never shortens one.
   call('ZADD', LEASES, 'XX', 'GT', now + OUTDATED_LEASE, worker)
 end
 return done(record(row ~= false, lost, cancelled, needs, call('HGET', WORKER_REQUESTS, worker) or nil))

@@ -12,6 +12,7 @@ for number, start in ipairs(starts) do
   local job = load(id)
   if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then
     results[number] = 'lost'
+  -- AT_MOST_ONCE is set by a recorded start. A start under the same claim is a resent request, and any other is a second run.
   elseif job[AT_MOST_ONCE] then
     results[number] = job[START_CLAIM] == claim and 'recorded' or 'repeated'
   else

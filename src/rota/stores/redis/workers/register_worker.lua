@@ -1,7 +1,8 @@
 -- flags: none
 -- Register a worker: [now, worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions,
--- takes_requests, quiet, queue_slots, supervisor], where the row is [name, host, pid, queues, tasks, concurrency, lease, version,
--- started, trouble]. Returns whether its id was new, or the required layout version if it does not support it.
+-- takes_requests, quiet, queue_slots, supervisor]. The row is [name, host, pid, queues, tasks, concurrency, lease, version,
+-- started, trouble], and `supports` is the worker's layout version.
+-- Returns whether the worker's id was new. If the store requires a higher layout version, returns that version instead.
 
 local worker, lease, row, limits, supports, records_starts, excluded, task_versions, fault, retentions = unpack(input, 2, 11)
 local takes_requests, quiet, queue_slots, supervisor = unpack(input, 12, 15)
@@ -22,7 +23,7 @@ if new then
   if quiet then call('HSET', QUIET_WORKERS, worker, 1) end
   if queue_slots then call('HSET', WORKER_QUEUE_SLOTS, worker, pack(queue_slots)) end
   if supervisor then call('HSET', WORKER_SUPERVISORS, worker, pack(supervisor)) end
-  -- Older processes leave these behind when they delete a worker.
+  -- Older processes do not know these hashes, and leave a worker's entries behind when they delete it. Remove such entries.
   for _, key in ipairs({
     WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS, WORKER_TASK_VERSIONS, WORKER_FAULTS, WORKER_RETENTIONS,
     WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS, WORKER_QUEUE_SLOTS, WORKER_SUPERVISORS,
@@ -33,6 +34,6 @@ if new then
   end
   call('ZADD', LEASES, now + lease, worker)
   call('SREM', IMPORTED_WORKERS, worker)
-  Partitions.recheck_all() -- it may declare different sizes
+  Partitions.recheck_all() -- the new worker may declare different sizes for its limits
 end
 return done(pack(new))

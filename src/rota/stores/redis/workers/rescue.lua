@@ -5,18 +5,21 @@
 local limit = input[2]
 local lost, released = {}, 0
 
+-- A job is a *suspect* after SUSPECT_AFTER lost attempts. From SPARED_UNTIL losses on, every loss uses an attempt.
 local SUSPECT_AFTER, SPARED_UNTIL = 2, 8 -- see rules/retry/crashes.py
 local WORKER_BATCH = 1000 -- expired workers examined per call
 
--- An older process resets the attempts without the losses.
+-- Return how many of a job's earlier attempts were lost. LOSSES is capped at the number of those attempts, because an older
+-- process resets the attempts without resetting LOSSES.
 local function counted_losses(job) return math.min(job[LOSSES] or 0, job[CLAIM] - job[EXCUSED] - 1) end
 
--- Release, requeue or end one job of a lost worker. `alone` is whether it was the worker's only job.
+-- Release, requeue or end one job of a lost worker. `alone` is whether the job was the worker's only job.
 local function rescue(worker, name, records_starts, id, alone)
   local job = owned(worker, id)
   if not job then return end
   local attempt = job[CLAIM] - job[EXCUSED]
   local last = attempt >= job[MAX_ATTEMPTS]
+  -- A job that never started does not lose its last attempt. That is known only if the worker records starts.
   if last and records_starts and not (job[START_CLAIM] or job[CANCELLING]) then
     release_job(worker, id, 'its worker was lost before it started', 'unstarted')
     released = released + 1
@@ -42,7 +45,7 @@ local function rescue(worker, name, records_starts, id, alone)
   elseif (last and not spared) or job[AT_MOST_ONCE] then
     finish_job(id, job, 'failed', reason)
   else
-    if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
+    if job[START_CLAIM] then job[EXPIRES] = nil end -- the job has started, so it can no longer expire
     if spared then
       job[EXCUSED] = job[EXCUSED] + 1
       job[SPARED] = (job[SPARED] or 0) + 1
@@ -65,7 +68,9 @@ for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, W
   local alone = call('HLEN', running_key(worker)) == 1
   for _, id in ipairs(ids) do rescue(worker, name, records_starts, id, alone) end
   flush()
-  if call('HLEN', running_key(worker)) == 1 then -- the next rescue would take a suspect for the worker's only job
+  -- If `limit` has left exactly one job, the next rescue would mistake it for the worker's only job, and blame it if it is a
+  -- suspect. Rescue such a suspect now, with `alone` false.
+  if call('HLEN', running_key(worker)) == 1 then
     local id = call('HRANDFIELD', running_key(worker))
     local job = load(id)
     if job and counted_losses(job) >= SUSPECT_AFTER then rescue(worker, name, records_starts, id, false) end

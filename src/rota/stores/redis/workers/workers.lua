@@ -1,6 +1,6 @@
 -- flags: read-only
--- Return every registered worker's id, row, lease expiry, idle status, limits, whether it records starts, exclusions, task
--- versions, fault, retentions, [whether it takes requests, request, whether it is quiet], slots by queue and supervisor: [now].
+-- Return every registered worker: [now]. Each is [id, row, lease expiry, is idle, limits, records starts, exclusions, task
+-- versions, fault, retentions, [takes requests, request, is quiet], slots by queue, supervisor].
 
 local reply = {}
 local rows = call('HGETALL', WORKERS)

@@ -1,15 +1,20 @@
 -- Starting a full batch before its wait is over.
+-- An item is scheduled for the end of its wait. When a group has enough items for a batch, the oldest item is queued early.
+-- That item is the *leader*: the worker that claims it collects the other items with `claim_items`.
 
+-- The highest `Completion.slack`, in microseconds.
 local LONGEST_SLACK = 500000
 
 local Batches = {waits = {}} -- by context, the waits that were read
 
--- Return the key that names the item which was queued early, until it has collected its call.
+-- Return the key that holds the id of a group's leader, until the leader's call has collected its items.
 function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
 
--- Return how much later than its own time a job is due. Only an item that has never been claimed is delayed, by the wait in its
--- context: earlier releases put items with different waits in one group.
--- A requeued item is delayed by its `Completion.slack`. The bound ignores a time that an earlier release has not cleared.
+-- Return how much later than its own time a job is due. For a job that is no item, that is 0.
+-- An item that has never been claimed is delayed by the wait in its own context. The wait is read for each item, because
+-- earlier releases put items with different waits in one group.
+-- A requeued item is delayed by its `Completion.slack`, which is DUE minus NOT_BEFORE. A difference above LONGEST_SLACK is
+-- ignored, because it comes from a NOT_BEFORE that an earlier release has not cleared.
 function Batches.wait_of(id, job)
   if not job[BATCH] then return 0 end
   if job[CLAIM] > 0 then
@@ -26,7 +31,7 @@ function Batches.wait_of(id, job)
   return Batches.waits[context]
 end
 
--- If `size` new items of a group wait, and no item is on its way to collect them, queue the oldest.
+-- If `size` new items of a group are waiting, and no item is on its way to collect them, queue the oldest item as the leader.
 function Batches.start_full(group, size, wait)
   flush()
   local key = items_key(group, 0)
@@ -35,24 +40,30 @@ function Batches.start_full(group, size, wait)
   local job = load(id)
   local leader_id = call('GET', Batches.leader_key(group))
   local leader = leader_id and load(leader_id)
+  -- A running leader is about to collect the items.
   if leader and leader[STATE] == 'running' and leader[BATCH] == group then return end
+  -- If the oldest item is already queued or held, it will collect the others. An item that has been claimed before does not
+  -- lead.
   if not job or job[STATE] ~= 'scheduled' or job[CLAIM] > 0 then return end
+  -- The oldest item's own time must have come.
   if job[DUE] > now + Batches.wait_of(id, job) then return end
   unindex_job(id, job)
   job[STATE], job[DUE] = 'queued', math.min(now, job[DUE])
   index_job(id, job)
   save(id, job)
+  -- The key expires a minute after the wait, in case the leader never collects its items. PX takes milliseconds.
   call('SET', Batches.leader_key(group), id, 'PX', math.ceil(wait / 1000) + 60000)
 end
 
 local grown_groups = {} -- the size and the wait of each group that has gained an item
 
--- Note that an item has begun to wait for its batch. The batch starts at the end of the script, if it is full then.
+-- Note that an item has begun to wait for its batch. If the batch is full at the end of the script, it starts then.
 function Batches.note_item(id, job)
   if grown_groups[job[BATCH]] then return end
   local context = text_of(id, job, CONTEXT) or ''
   local size, wait = context:match('^{"rota%.batch":%["%x+",(%d+),(%d+)')
   grown_groups[job[BATCH]] = size and {tonumber(size), tonumber(wait)}
+  -- `done` calls this function.
   before_done = function ()
     for group, terms in pairs(grown_groups) do Batches.start_full(group, unpack(terms)) end
   end

@@ -1,8 +1,9 @@
--- Linking a job to its parents and to its sequence.
+-- Linking a job to its parents and to its sequence. `links.lua` describes links, their counters and their names.
 
 local Dependencies = {}
 
--- Return the outcome, result and reason of a parent that has ended. Mark any other as awaited, and return nil.
+-- If a parent has ended, return its outcome, its result (only `with_result`) and its reason. A missing parent counts as
+-- cancelled. Otherwise mark the parent as awaited, and return nil.
 function Dependencies.await_parent(parent, with_result)
   local job = load(parent)
   if not job then return 'cancelled', nil, 'deleted' end
@@ -16,7 +17,8 @@ function Dependencies.await_parent(parent, with_result)
   any_awaited = true
 end
 
--- Link an unsaved job to a parent.
+-- Link an unsaved job to a parent. The job waits for the link if the parent is unfinished. It also waits if the parent has
+-- ended in a way that cancels the job, until `promote` counts the link and does the cancelling.
 function Dependencies.link_parent(id, job, name, n, parent, strict, output)
   local link = {parent, strict, output, Dependencies.await_parent(parent, output)}
   Links.add(id, name, n, link)
@@ -26,9 +28,11 @@ function Dependencies.link_parent(id, job, name, n, parent, strict, output)
   if cancels or not link[OUTCOME] then Links.add_wait(job) end
 end
 
--- Link a job to the unfinished or halted job before it in its sequence, in place of any earlier link. Returns whether there is one.
+-- Link a job to the unfinished or halted job before it in its sequence, in place of any earlier such link. Returns whether the
+-- job has such a predecessor.
 function Dependencies.link_predecessor(id, job)
   local key = Links.sequence_key(job[SEQUENCE])
+  -- Each round either returns or removes one stale entry from the sequence.
   while true do
     local rank = call('ZRANK', key, id)
     if not rank or rank == 0 then return false end
@@ -38,12 +42,13 @@ function Dependencies.link_predecessor(id, job)
       local old = Links.load(id, PREDECESSOR_FIELD)
       if old then Links.remove(id, PREDECESSOR_FIELD, old) end
       Dependencies.await_parent(before)
+      -- The link is not strict and takes no output. Its field is PREDECESSOR_FIELD.
       Links.add(id, '', 0, {before, false, false})
       job[LINKED] = true
       Links.add_wait(job)
       return true
     end
-    call('ZREM', key, before) -- its key was deleted, or an older process ended it
+    call('ZREM', key, before) -- a stale entry: that job's Redis key was deleted, or an older process ended the job
   end
 end
 
@@ -67,13 +72,15 @@ function Dependencies.link_new_job(id, job, after, sequence)
   if job[WAITS] then Links.make_waiting(job) end
 end
 
--- The ends of the names with these tags of `rota.rules.steps.names`.
+-- The suffixes of link names that have these tags of `rota.rules.steps.names`.
 local SIGNAL, GATHER, STREAM = '\31signal\0310', '\31gather\0310', '\31stream\0310'
 
+-- Return the suffix of a link's name, such as SIGNAL, or nil if the name does not end in a tag with the number 0.
 function Dependencies.tag_of(field) return Links.name(field):match('\31%l+\0310$') end
 
--- Delete a job's steps, signals and items, and stop waiting for its children. Returns the children that had not finished. The
--- last item of a stream stays without its value, so that no number is used twice. A set of `names` selects the links.
+-- Delete a job's steps, signals and stream items, and stop waiting for its children. With a set of `names`, delete only the
+-- links that have those names. Returns the children that had not finished.
+-- The last item of a stream stays without its value, so that no item number is used twice.
 function Dependencies.drop_steps(id, job, names)
   local counts, unfinished = Links.counts_key(id), {}
   Links.each(id, function (field, link)
@@ -85,6 +92,7 @@ function Dependencies.drop_steps(id, job, names)
     end
     Links.remove(id, field, link)
     if not link[PARENT] then return end
+    -- The job still waits for this link if the child is unfinished, or if `promote` had work pending on the link.
     local pending = call('ZREM', LINK_WORK, COUNT .. id .. field, ARM .. id .. field, RETRY_CHILD .. id .. field) > 0
     if not link[OUTCOME] then unfinished[#unfinished + 1] = link[PARENT] end
     if pending or not link[OUTCOME] then Links.remove_wait(job) end
@@ -96,7 +104,7 @@ function Dependencies.drop_steps(id, job, names)
   return unfinished
 end
 
--- Delete the values of ranges of items, each [name, first, last]. Their links stay, so that readers find no gap.
+-- Delete the values of ranges of stream items, each [name, first, last]. The items' links stay, so that readers find no gap.
 function Dependencies.clear_items(id, ranges)
   for _, range in ipairs(ranges) do
     local name, first, last = unpack(range, 1, 3)
@@ -111,7 +119,7 @@ function Dependencies.clear_items(id, ranges)
   end
 end
 
--- Delete a wait with its signal, or a mark.
+-- Delete links 0 and 1 of a name, and their counters. These links are a wait with its signal, or a mark.
 function Dependencies.delete_named(id, name)
   call('HDEL', Links.key(id), Links.field(name, 0), Links.field(name, 1))
   call('HDEL', Links.counts_key(id), name .. '\0order', name .. '\0last')
@@ -130,7 +138,11 @@ function Dependencies.drop_rejected(id)
   end
 end
 
--- The reason of a link whose child is gone, and the ends of the names of marks. The same as in `rota.rules.dependencies`.
+-- MISSING is the reason of a link whose child is gone. The others are suffixes that turn a name into the name of a mark on it:
+-- - CAUGHT: the task caught the step's error.
+-- - RUNS_ONCE: a child of this gather runs at most once.
+-- - LEADS_TO_ONCE: a job further below this gather runs at most once.
+-- `rota.rules.dependencies` has the same values.
 local MISSING = 'it is no longer stored, so it has to be enqueued again'
 local CAUGHT, RUNS_ONCE = '\31error\0310', '\31once\0310'
 
@@ -140,7 +152,9 @@ function Dependencies.has_mark(id, name)
   return call('HEXISTS', Links.key(id), Links.field(name, 0)) == 1 or call('HEXISTS', Links.key(id), Links.field(name, 1)) == 1
 end
 
--- Mark the gather that enqueued a job which runs at most once, and those above it.
+-- Call this when a job that runs at most once starts. The gather that enqueued the job gets the mark RUNS_ONCE. The loop then
+-- climbs to the job that owns that gather, and so on upwards, and gives each gather above the mark LEADS_TO_ONCE. It stops at a
+-- job that no gather has enqueued, or at a gather that already has the mark.
 function Dependencies.mark_gathers(child)
   local mark = RUNS_ONCE
   while child do
@@ -158,10 +172,13 @@ function Dependencies.mark_gathers(child)
   end
 end
 
--- Return whether a retry repeats a child that ended like this: it did not succeed, or its result was dropped.
+-- Return whether a retry repeats a child that ended like this: the child did not succeed, or its result was dropped. A success
+-- with a reason but no result is one whose result was dropped.
 function Dependencies.is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
 
--- Give a retried job's link the last known outcome of its parent, which is gone.
+-- Give a retried job's link the last known outcome of its parent, which is no longer stored. If that parent is a child which
+-- the retry would repeat, the link gets the reason MISSING instead, so that the child is enqueued again. That never happens to
+-- a gather with one of the marks RUNS_ONCE and LEADS_TO_ONCE.
 function Dependencies.restore_outcome(id, field, link)
   local kept = call('HGET', Links.kept_key(link[PARENT]), 'outcome')
   local outcome, result, reason
@@ -178,7 +195,8 @@ function Dependencies.restore_outcome(id, field, link)
   end
 end
 
--- Delete a retried job's wait and its timeout, unless a signal came or the error was caught. Returns whether it did.
+-- Delete a retried job's wait and its timeout, unless a signal came or the task caught the timeout's error. `tag` is the suffix
+-- of the wait's name. Returns whether the wait was deleted.
 function Dependencies.drop_wait(id, name, tag)
   local signal = Links.load(id, Links.field(name, 1))
   if signal and signal[OUTCOME] == 'succeeded' then return false end
@@ -187,7 +205,8 @@ function Dependencies.drop_wait(id, name, tag)
   return true
 end
 
--- Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower.
+-- Return whether the job `first`, or a job that it waits for directly or indirectly, is behind another job in a sequence. Only
+-- then can `first` be waiting for one of its own followers.
 function Dependencies.is_behind_in_sequence(first)
   local seen, ids = {[first] = true}, {first}
   for _, id in ipairs(ids) do -- the loop appends the parents that it finds
@@ -206,7 +225,8 @@ end
 -- The results of `Debounce.newest` in this script, by the job that was passed.
 local newest_debounced = {}
 
--- Point a retried job's link at the newest job of its parent's debounce key, if that parent would cancel it again.
+-- If a retried job's strict link leads to a debounced parent that failed or was cancelled, that parent would cancel the job
+-- again. Point such a link at the newest job with the parent's debounce key.
 function Dependencies.follow_newest(id, field, link)
   local parent_id = link[PARENT]
   local parent = link[STRICT] and load(parent_id)
@@ -218,7 +238,10 @@ end
 -- The links that this script has reopened, each as [kind of work, job, field].
 local reopened_links = {}
 
--- Reopen one link of a retried job to a parent or child, unless its outcome stands. Returns whether the job must wait for it.
+-- Reopen one link of a retried job, unless the link's outcome remains valid. To reopen a link is to clear its outcome, so that
+-- the job waits for it again. Returns whether the job must wait for the link.
+-- The link leads to one of the job's own parents or to a child of one of its steps. In both cases `parent` below is that other
+-- job.
 function Dependencies.reopen_link(id, job, field, link)
   local name = Links.name(field)
   local is_child = name ~= ''
@@ -234,8 +257,9 @@ function Dependencies.reopen_link(id, job, field, link)
     return true
   end
   if Links.is_halted(job) and not is_child and not FINAL[parent[STATE]] and Dependencies.is_behind_in_sequence(link[PARENT]) then
-    return false -- the parent may be waiting for this job
+    return false -- the parent may be waiting behind this job, so waiting for it could deadlock
   end
+  -- A success remains valid, but the parent may have run again since and have another result.
   if link[OUTCOME] == 'succeeded' and not Dependencies.is_repeated(parent[STATE], parent[RESULT], parent[REASON]) then
     local result = link[OUTPUT] and text_of(link[PARENT], parent, RESULT) or nil
     if result ~= link[LINK_RESULT] then Links.set_outcome(id, field, link, 'succeeded', result) end
@@ -248,9 +272,12 @@ function Dependencies.reopen_link(id, job, field, link)
   return true
 end
 
--- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. They are looked at later, by
--- `Settle.arm_reopened_links` or `promote`, because they may be retried too. Returns whether the job must wait before it runs.
+-- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. The parents may be retried
+-- too, so their states are examined later, by `Settle.arm_reopened_links` or `promote`. Returns whether the job must wait
+-- before it runs.
 function Dependencies.link_again(id, job)
+  -- `listens`: the wait of a gather that can end early was deleted. The job must run to begin that wait again, so it does not
+  -- wait for its children now. `has_parents`: the job waits for a parent or predecessor of its own, and not only for children.
   local listens, has_parents = false, false
   Links.each(id, function (field, link)
     local tag = Dependencies.tag_of(field)
@@ -266,7 +293,7 @@ function Dependencies.link_again(id, job)
       if Links.name(field) == '' then has_parents = true end
     end
   end)
-  if Links.is_halted(job) then -- its successor's link is still open
+  if Links.is_halted(job) then -- it has kept its place in the sequence, and its successor's link is still open
     call('SREM', HALTED, id)
     call('HSET', AWAITED, id, 1)
     any_awaited = true
@@ -276,7 +303,8 @@ function Dependencies.link_again(id, job)
   return job[WAITS] ~= nil and (has_parents or not listens)
 end
 
--- Return the set of the names of the links that a job has not gone on from: its last step, and those with unfinished children.
+-- Return the set of the link names that a job has not moved past: the name of its last step, and the names of the steps that
+-- have unfinished children. For a job without steps, the set has the empty name, which stands for its own parents.
 function Dependencies.current_names(id)
   local flat = call('HGETALL', Links.counts_key(id))
   local counts = {}
@@ -298,7 +326,8 @@ end
 -- The finished jobs that this script has retried: a list of their ids, and a set.
 local retried_jobs, was_retried = {}, {}
 
--- Return the links to `retried_jobs` that must wait for them again, each as [job, field, link].
+-- Return the links whose parent is in `retried_jobs` and whose follower must wait for that parent again. Each is [follower's
+-- id, field, link]. Followers that are running or have finished are left alone.
 function Dependencies.links_to_reopen()
   local names = {} -- `Dependencies.current_names`, by follower
   local reopened = {}
@@ -312,6 +341,7 @@ function Dependencies.links_to_reopen()
       local link = job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and Links.load(id, field)
       if link and link[OUTCOME] then
         names[id] = names[id] or Dependencies.current_names(id)
+        -- Whether other jobs may be waiting for the follower.
         local awaited = job[SEQUENCE] or call('EXISTS', Links.followers_key(id)) == 1
         if awaited and behind == nil then behind = Dependencies.is_behind_in_sequence(parent) end
         local needs_parent = was_retried[id] or names[id][Links.name(field)]
@@ -330,6 +360,7 @@ function Dependencies.reopen_followers()
     local job = load(id)
     unindex_job(id, job)
     if not (Links.is_waiting(job) or job[LISTENING]) then Links.make_waiting(job) end
+    -- A link that was not counted yet is still included in the job's WAITS.
     local was_counted = call('ZREM', LINK_WORK, COUNT .. id .. field) == 0
     if was_counted then Links.add_wait(job) end
     Links.set_outcome(id, field, link)

@@ -1,4 +1,14 @@
 -- The links of jobs to their parents and steps; see `rota.stores.base.extended`.
+--
+-- A link belongs to one job, and has a name and a number. The name tells what the link is:
+-- - Under the empty name, the links from 1 up lead to the job's parents, and link 0 leads to its predecessor.
+-- - Under the name of a step, link 0 has the saved value, and the links from 1 up lead to the step's children. The job waits
+--   for a child as for a parent, so the child's id is in the link's PARENT.
+-- - Other names end in a suffix: the byte 31, a tag of `rota.rules.steps.names`, the byte 31 and a number. In a Lua string,
+--   '\0310' is the byte 31 followed by the digit 0. Such links hold waits, signals, messages, stream items and marks.
+--
+-- When a parent ends, its outcome is copied to the links that lead to it. Each link is then *counted* in a separate step, which
+-- releases or cancels the link's job; see `settle.lua`.
 
 local Links = {}
 
@@ -14,13 +24,14 @@ function Links.is_halted(job) return job[HALT] and job[STATE] == 'failed' end
 -- Return whether a job that has a sequence is still in it.
 function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(job) end
 
--- A job's links are a hash, whose fields are the link's name, NUL and its number. The links with the empty name lead to the
--- job's own parents, and the others belong to its steps. Each value is an array of these fields. A shared result is an array
--- of its digest.
+-- A job's links are a hash. Each field is a link's name, NUL and its number, and each value is an array of the values below.
+-- STRICT means that the job is cancelled unless the parent succeeds. OUTPUT means that the link gets the parent's result.
+-- LINK_RESULT is a text or, for a shared result, an array that holds the result's digest; see `Links.result`.
+-- A link without a parent, such as a step or a signal, is therefore written {nil, false, false, outcome, result}.
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
--- Return when a signal or message arrived, or nil for any other link. Release 0.3.0 rejects a longer record, so the digits of
--- the arrival are in LINK_REASON, which a link without a parent does not need.
+-- Return when a signal or message arrived, or nil for any other link. The arrival has no field of its own, because release
+-- 0.3.0 rejects a longer record. Its digits are stored in LINK_REASON, which a link without a parent does not need.
 function Links.arrival(link)
   if link[PARENT] then return nil end
   return tonumber(link[LINK_REASON]) or nil
@@ -29,23 +40,28 @@ end
 -- See `rota.model.workflows.VERSION_LINK`.
 local VERSION_LINK = '\31version'
 
--- The end of an inbox's name, the beginning of the name of a message's id, and the name of a continued job's mark. See
--- `rota.rules.messages`, which also has the size.
+-- INBOX is the suffix of an inbox's name. POSTED is the prefix of the name of a link that records a message's id. CONTINUED is
+-- the name of the mark of a job that has continued as new. MESSAGE_SIZE is what each message adds to its inbox's size besides
+-- its value. See `rota.rules.messages`.
 local INBOX, POSTED, CONTINUED, MESSAGE_SIZE = '\31inbox\0310', '\31posted\31', '\31continued\0310', 100
 
 function Links.key(id) return base .. ':links:' .. id end
 
--- For each name of a job's links: the name, NUL and `order` (of steps), `last` (number), `total`, `succeeded` or `failed`. The
--- empty name also has `steps`, the highest order so far, and the last `arrival`. An inbox has its `size`, and an inbox or stream
--- may have the number of its `first` link.
--- The ids of messages, which every read of the steps would have to pass, share one `count`.
+-- A hash of the counters of a job's links. Each field is a link name, NUL and one of these words:
+-- - `order`: the position of a step among the job's steps. Any link 0 without a parent, such as a wait, counts as a step.
+-- - `last`: the highest link number. An inbox or stream may also have `first`, the lowest.
+-- - `total`, `succeeded`, `failed`: how many links lead to other jobs, and how many of those jobs succeeded or ended otherwise.
+-- - `size`: the size of an inbox.
+-- - `steps` and `arrival`, under the empty name: the highest order so far, and the last arrival of a signal or message.
+-- - `count`, under the name POSTED: the number of recorded message ids. These links have no counters of their own, because
+--   every read of the steps would have to pass over them.
 function Links.counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
 function Links.followers_key(id) return base .. ':followers:' .. id end
 
--- What a parent's followers share, until the last of them is deleted. `outcome` is its kept outcome, as [task, state, result,
--- reason], and the other fields are large results by their digests.
+-- A hash of what a parent's followers share, which lasts until the last follower is deleted. The field `outcome` is the
+-- parent's kept outcome, as [task, state, result, reason]. The other fields are large results by their digests.
 function Links.kept_key(id) return base .. ':kept:' .. id end
 
 -- The unfinished and halted jobs of a sequence, by their place in it.
@@ -57,7 +73,12 @@ local HALTED = base .. ':halted'
 -- The unfinished jobs that a link or a process waits for.
 local AWAITED = base .. ':awaited'
 
--- What `promote` has to do. Each member is one of these letters, a job's id and a link's field; for ABANDON, the child's id.
+-- The pending work of `promote`, by the time when it was added. Each member is a letter for the kind of work, a job's id, and
+-- the field of one of that job's links. For ABANDON, a child's id takes the place of the field.
+-- - COUNT: apply the link's outcome to the job.
+-- - ARM: look at the link's parent, and either copy its outcome or mark it as awaited.
+-- - RETRY_CHILD: like ARM, but first retry the child if it left no result.
+-- - ABANDON: cancel the child, because the job was cancelled.
 local LINK_WORK, COUNT, ARM, RETRY_CHILD, ABANDON = base .. ':link_work', 'c', 'a', 'r', 'x'
 
 local caller_promotes = false -- whether the caller runs `promote` after this script
@@ -96,11 +117,13 @@ end
 
 function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
 
--- Return whether a job has each of these links, as [name, n, outcome, digest]. Without a digest, any result will do.
+-- Return whether a job has each of the `known` links, given as [name, n, outcome, digest of the result]. Without a digest, any
+-- result will do.
 function Links.has_all(id, job, known)
   for _, each in ipairs(known) do
     local name, n, outcome, digest = unpack(each, 1, 4)
     local link = Links.load(id, Links.field(name, n))
+    -- The job's version is stored in the job and not as a link, so build the link that stands for it.
     if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', job[TASK_VERSION] .. ''} end
     if not link or link[OUTCOME] ~= outcome then return false end
     if digest then
@@ -126,7 +149,8 @@ local function text_of(id, job, field)
   return call('HGET', texts_key(id), field) or nil
 end
 
--- Raise the required version for shared results, and return true, unless that would stop a worker.
+-- Return whether results may be shared, and raise the required version for that if necessary. Returns false instead if a higher
+-- version would stop a registered worker.
 function Links.allow_sharing()
   if (tonumber(call('HGET', VERSION, 'needs')) or 1) >= SHARED_RESULTS_VERSION then return true end
   for _, version in ipairs(call('HVALS', WORKER_VERSIONS)) do
@@ -137,10 +161,10 @@ function Links.allow_sharing()
   return true
 end
 
--- The most links that the script which ends their parents also counts.
+-- The most links that a script counts itself when their parents succeed. It leaves the others to `promote`.
 local MAX_SUCCEEDED_LINKS = 100
 
--- The bytes that the copies of one result may take, unless there are only two.
+-- The bytes that all copies of one result may take before the result is shared. Two copies are always allowed.
 local MAX_COPIED = 262144
 
 -- By parent, the last `result` that this script has shared, and the `reference` that links store for it.
@@ -164,7 +188,8 @@ local may_be_followed
 
 local MAX_SUCCESSORS = 10
 
--- Return whether a job has followers besides its successors in a sequence. Many successors are taken for followers.
+-- Return whether a job has followers besides its successors in a sequence. Only MAX_SUCCESSORS links are read, and the result
+-- is true if the job has that many.
 function Links.has_followers(id)
   for number, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, MAX_SUCCESSORS - 1)) do
     local _, field = Links.split_follower(member)
@@ -182,7 +207,7 @@ function Links.keep_outcome(id, task, outcome, result, reason)
   call('HSET', Links.kept_key(id), 'outcome', record(task, outcome, result, reason))
 end
 
--- Remove a link from its parent's followers. What the followers share is deleted with the last of them.
+-- Remove a link from its parent's followers. When the last follower is removed, the parent's `Links.kept_key` is deleted too.
 function Links.unfollow(parent, id, field)
   call('ZREM', Links.followers_key(parent), id .. field)
   if call('EXISTS', Links.followers_key(parent)) == 1 then return end
@@ -208,7 +233,8 @@ end
 
 local function last_arrival(id) return tonumber(call('HGET', Links.counts_key(id), '\0arrival')) or -1 end
 
--- Return the link of a signal or message that arrives now.
+-- Return the link of a signal or message that arrives now. A job's arrivals strictly increase, so an arrival identifies a
+-- message.
 function Links.arriving(id, value)
   return {nil, false, false, 'succeeded', value, string.format('%.0f', math.max(now, last_arrival(id) + 1))}
 end
@@ -229,6 +255,7 @@ function Links.add(id, name, n, link)
     call('HINCRBY', counts, name .. '\0total', 1)
     Links.count_outcome(id, field, link[OUTCOME], 1)
   elseif n == 0 then -- a step
+    -- The order must exceed that of every earlier step. Deleted links lower the hash's length, so `steps` is needed too.
     local order = math.max(call('HLEN', Links.key(id)), (tonumber(call('HGET', counts, '\0steps')) or 0) + 1)
     call('HSET', counts, name .. '\0order', order, '\0steps', order)
   elseif name:sub(-#INBOX) == INBOX then
@@ -279,13 +306,15 @@ function Links.is_anything_awaited()
   return any_awaited
 end
 
--- The first links to parents that have succeeded in this script, each as [job, field]. A predecessor in a sequence is left out.
+-- The first MAX_SUCCEEDED_LINKS links whose parents have succeeded in this script, each as [job, field]. Links to a predecessor
+-- are left out.
 local succeeded_links = {}
 
 -- Wake the processes that wait for a job or read its streams. They poll if the user may not publish.
 function Links.publish(id) redis.pcall(PUBLISH, WAKEUP_CHANNEL .. ':job:' .. id, '') end
 
--- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` is stored out of line.
+-- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` means that the text is stored out of
+-- line.
 function Links.end_all(parent, outcome, result, reason)
   if not Links.is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
   Links.publish(parent)
@@ -313,6 +342,7 @@ function Links.end_workflow(id, job, outcome, result, reason)
     call('ZREM', Links.sequence_key(job[SEQUENCE]), id)
   end
   if not job[LINKED] then return end
+  -- The job no longer waits, so replace NEVER by a real due time.
   if Links.is_waiting(job) or (job[LISTENING] and job[DUE] == NEVER) then job[DUE] = job[NOT_BEFORE] or now end
   job[WAITS], job[NOT_BEFORE], job[LISTENING], job[WOKEN] = nil, nil, nil, nil
   if outcome ~= 'cancelled' then return end
@@ -322,16 +352,18 @@ function Links.end_workflow(id, job, outcome, result, reason)
   end)
 end
 
--- Let the successor of a halted job that is being deleted go on.
+-- Release the successor of a halted job that is being deleted.
 function Links.end_halt(id, job)
   call('SREM', HALTED, id)
   call('ZREM', Links.sequence_key(job[SEQUENCE]), id)
+  -- `Links.end_all` acts only on a job that is marked as awaited.
   call('HSET', AWAITED, id, 1)
   any_awaited = true
   Links.end_all(id, 'failed', nil, job[REASON])
 end
 
--- Make an unindexed job wait for its links. Its due time, if still to come, applies afterwards.
+-- Make an unindexed job wait for its links. If its due time is still to come, NOT_BEFORE keeps that time for when the links
+-- end.
 function Links.make_waiting(job)
   job[NOT_BEFORE] = job[DUE] > now and job[DUE] or nil
   job[STATE], job[DUE] = 'scheduled', NEVER

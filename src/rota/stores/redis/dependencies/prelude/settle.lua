@@ -9,12 +9,14 @@ function Settle.cancel_reason(link)
   local parent, reason = canonical_id(link[PARENT]), link[LINK_REASON]
   local summary = 'dependency ' .. parent .. (link[OUTCOME] == 'failed' and ' failed' or ' was cancelled')
   if not reason or reason == '' or reason == 'cancelled' then return summary end
+  -- If the parent was itself cancelled by a dependency, keep only the original cause, so that a long chain has a short reason.
   local cause = reason:match('^dependency %S+ was cancelled: (dependency %S+ failed.*)')
     or reason:match('^dependency %S+ was cancelled: (dependency %S+ was cancelled.*)')
   return summary .. ': ' .. (cause or reason)
 end
 
--- Queue an unsaved job if it listens, or mark it if it runs. Returns whether this queued it.
+-- Wake an unsaved job: queue it if it is scheduled and listens, or mark it as WOKEN if it is running. Returns whether it was
+-- queued.
 function Settle.wake(id, job)
   if job[STATE] == 'running' then job[WOKEN] = true end
   if not (job[LISTENING] and job[STATE] == 'scheduled') then return false end
@@ -24,7 +26,7 @@ function Settle.wake(id, job)
   return true
 end
 
--- Return whether the jobs of the gather that has this link have all finished.
+-- Return whether this link belongs to a gather whose children have all finished.
 function Settle.ends_gather(id, field)
   local name = Links.name(field)
   if name == '' then return false end
@@ -33,14 +35,15 @@ function Settle.ends_gather(id, field)
   return (total or 0) - (succeeded or 0) - (failed or 0) <= 0
 end
 
--- Count one link of a job, which it releases if it was `waiting` only for that. The last link of a gather wakes the job, and so
--- does one that has `failed`. Returns whether this queued the job.
+-- Count one link of a job. The job is released if it was `waiting` for its links and this link was the last. A job that listens
+-- is woken by its last link, by the last link of a gather, or by a link whose parent has `failed`. Returns whether the job was
+-- queued.
 function Settle.count_down(id, field, job, waiting, failed)
   Links.remove_wait(job)
   local released = waiting and not job[WAITS]
   if released then
     unindex_job(id, job)
-    -- An item's wait begins now, but takes at most half of the time until it expires.
+    -- An item's wait for its batch begins now, but takes at most half of the time until the item expires.
     local wait = math.min(Batches.wait_of(id, job), math.floor(((job[EXPIRES] or NEVER) - now) / 2))
     job[DUE] = math.max(now, now + wait, job[NOT_BEFORE] or now)
     job[NOT_BEFORE] = nil
@@ -56,7 +59,7 @@ function Settle.count_down(id, field, job, waiting, failed)
 end
 
 -- Count `succeeded_links` without waiting for `promote`, so that the worker which finished a parent can claim its follower.
--- Returns the jobs that this queued, for which the caller must notify unless it claims them.
+-- Returns the ids of the jobs that were queued. The caller must notify other workers unless it claims all these jobs.
 function Settle.count_succeeded_links()
   local queued = {}
   for _, each in ipairs(succeeded_links) do
@@ -83,6 +86,7 @@ function Settle.count_link(id, field)
     save(id, job)
     return woken
   end
+  -- If the parent was superseded by a newer debounced job, wait for that job instead.
   local cancelled_parent = link[OUTCOME] == 'cancelled' and field ~= PREDECESSOR_FIELD and load(link[PARENT])
   if cancelled_parent and cancelled_parent[SUPERSEDED_BY] then
     local successor = cancelled_parent[SUPERSEDED_BY]:gsub('-', '')
@@ -95,11 +99,13 @@ function Settle.count_link(id, field)
     return false
   end
   local waiting = Links.is_waiting(job)
+  -- If the predecessor left from the middle of the sequence, the job must now wait for the job before that.
   if field == PREDECESSOR_FIELD and job[SEQUENCE] then Dependencies.link_predecessor(id, job) end
   return Settle.count_down(id, field, job, waiting, link[OUTCOME] ~= 'succeeded')
 end
 
--- Make a link wait for its parent, which with `retry` is first retried if it left no result. Returns whether that queued it.
+-- Make a link wait for its parent or, if the parent has ended, copy the outcome and leave the link to be counted. With `retry`,
+-- a parent that left no result is retried first. Returns whether that retry queued the parent.
 function Settle.arm_link(id, field, retry)
   local link = Links.load(id, field)
   if not link or link[OUTCOME] then return false end
@@ -115,8 +121,8 @@ function Settle.arm_link(id, field, retry)
   return retried and parent[STATE] == 'queued'
 end
 
--- Complete this script's retries: retry up to `limit` children, and then look at the parents. If that waited for `promote`, a
--- parent could meanwhile end without a trace, or be retried and join a sequence behind its follower.
+-- Complete this script's retries: retry up to `limit` children, and then arm the links to parents. This cannot be left to
+-- `promote`. In the meantime a parent could end without a trace, or be retried and join a sequence behind its follower.
 function Settle.arm_reopened_links(limit)
   local function arm(kind, id, field)
     call('ZREM', LINK_WORK, kind .. id .. field)
@@ -142,7 +148,8 @@ function Settle.abandon_child(id, child)
   if job and (not owner or owner[STATE] == 'cancelled') then cancel_job(child, job, 'the job that enqueued it was cancelled') end
 end
 
--- Look at a few awaited jobs for one that ended without telling its links: its key was deleted, or an older process ended it.
+-- Sample a few awaited jobs, and end the links of any job that ended without updating them. That happens if the job's Redis key
+-- was deleted, or if an older process ended the job.
 function Settle.check_awaited()
   if not Links.is_anything_awaited() then return end
   for _, parent in ipairs(call('HRANDFIELD', AWAITED, 8)) do
@@ -151,7 +158,8 @@ function Settle.check_awaited()
   end
 end
 
--- Do up to `limit` items of LINK_WORK, including those that they cause. Returns how many, and how many jobs that queued.
+-- Do up to `limit` items of LINK_WORK, including any items that this work adds. Returns the number of items done, and the
+-- number of jobs that were queued.
 function Settle.run(limit)
   Settle.check_awaited()
   local settled, queued = 0, 0
@@ -160,6 +168,7 @@ function Settle.run(limit)
     if #members == 0 then break end
     call('ZREMRANGEBYRANK', LINK_WORK, 0, #members - 1)
     for _, member in ipairs(members) do
+      -- A member is a letter, an id of 32 characters and the rest; see LINK_WORK.
       local kind, id, rest = member:sub(1, 1), member:sub(2, 33), member:sub(34)
       local started
       if kind == COUNT then

@@ -2,7 +2,8 @@
 -- A range is [series, first, last], and a row is [series, position, data].
 local function history_key(series) return base .. ':history:' .. series end
 
--- Delete by rank, so that the history needs no command that an ACL for the other scripts lacks.
+-- Delete the rows at the positions `first` to `last`. This deletes by rank and not by score, so that the history needs no
+-- command that an ACL written for the other scripts lacks.
 local function delete_history(key, first, last)
   local total = call('ZCOUNT', key, first, last)
   if total > 0 then

@@ -22,7 +22,9 @@ end
 
 local TRANSFER_LOCK = base .. ':seal'
 
--- A transfer lock rejects the script, unless it has the flag `read-only` or `skips-transfer-lock`.
+-- A transfer lock rejects the script, unless the script has the flag `read-only` or `skips-transfer-lock`. The lock's field
+-- 'words' is the error message. The loader adds this block and the next according to the flags, although no script uses their
+-- names.
 local lock_error = call('HGET', TRANSFER_LOCK, 'words')
 if lock_error then return redis.error_reply(lock_error) end
 
@@ -31,22 +33,35 @@ if lock_error then return redis.error_reply(lock_error) end
 -- `allocates-memory` skips it and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
--- The same, for those calls of such a script that must not be rejected.
+-- The same empty write, for a script with the flag `allocates-memory` to use in those calls that must not be rejected.
 local function bypass_memory_limit() call('DEL', base .. ':nothing') end
 
--- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same
--- order. A script keeps the fields after those that it knows. `true` in a text field means that the
--- text is long and stored out of line, so that state changes need not copy it.
+-- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same order.
+-- A script preserves any further fields that a later release has added. `true` in a text field means that the text is longer
+-- than MAX_INLINE and stored out of line, under `texts_key`, so that state changes need not copy it.
 --
--- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. Its usual transitions are
--- appended after the array without decoding it: CLAIM, WORKER and CLAIMED on a claim, then FINISHED, TOOK and RESULT on success. While it runs
--- with permits, CLAIMED is followed by three nils, PERMITS, and the length of everything from WORKER on, encoded with
--- PERMITS_MARK. `load` merges the appended values into the job. A job with FAIR or BATCH may become plain when it is claimed.
+-- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. The usual transitions of a
+-- plain job are appended after the array, which is not decoded. `load` merges the appended values into the job. The forms are:
+-- - running: the array, CLAIM, WORKER, CLAIMED
+-- - running with permits: the array, CLAIM, WORKER, CLAIMED, three nils, PERMITS, and the length in bytes of everything from
+--   WORKER on, encoded with PERMITS_MARK
+-- - succeeded: the array, CLAIM, WORKER, CLAIMED, FINISHED, TOOK, RESULT
+-- A job with FAIR or BATCH may become plain when it is claimed. A plain job may also have LOSSES and SPARED.
 --
--- EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now. START_CLAIM is
--- the claim under which a start was recorded. BATCH is the group that the job's context names. LOSSES counts the
--- attempts that were lost with their worker, and a plain job may have it. TASK_VERSION is the version that the job began with.
--- SPARED is `Claimed.spared`, and a plain job may have it too.
+-- Most fields are those of `JobRow`. These are the less obvious ones:
+-- - CLAIM is the number of claims so far, and EXCUSED is how many of them used no attempt. CLAIM - EXCUSED is the attempts
+--   used.
+-- - KEY_WAITING means that the unique key is released at the first claim.
+-- - LOOKS is how many times in a row a worker released the job because it did not know the task or its version.
+-- - EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now.
+-- - WAITS is the number of links that the job still waits for, and NOT_BEFORE is its own due time meanwhile.
+-- - LINKED means that the job may have links; see `links.lua`.
+-- - START_CLAIM is the claim under which a start was recorded.
+-- - HALT means that the job's failure halts its sequence.
+-- - LISTENING means that a signal or a child can end the job's wait early. WOKEN means that one came while the job was running.
+-- - FAIR is the fairness key, and BATCH is the group of items that the job's context names.
+-- - LOSSES counts the attempts that were lost with their worker. SPARED is `Claimed.spared`.
+-- - TASK_VERSION is the version that the job began with.
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
 local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
@@ -57,24 +72,26 @@ local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
 local DEBOUNCE_KEY, SUPERSEDED_BY, OUTDATED = 45, 46, 47
 
--- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. Release 0.2.0 rejects
--- a longer record of an attempt, and deletes the texts with the job.
+-- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. The causes are not
+-- in the attempts' records, because release 0.2.0 rejects a longer record. That release does delete the texts with the job.
 local CAUSES = 'causes'
 
+-- The length in bytes up to which a text is stored in the job's array.
 local MAX_INLINE = 1000
 
+-- The MessagePack header of a new plain job: an array whose last field is DUE.
 local PLAIN_HEAD = string.char(0x90 + DUE)
 
 -- The start of a job's reply [id, texts, job]: the headers of an array of three and of a string of 32 bytes.
 local REPLY_HEAD = '\147\217\32'
 
-local NIL = '\192' -- packed
+local NIL = '\192' -- nil in MessagePack
 
 local PERMITS_MARK = '\211\0\0\0\0\0\0' -- the start of a 64-bit integer; two more bytes complete it
 
 local FINAL = {succeeded = true, failed = true, cancelled = true}
 
--- Return the header of an array of `total` packed values.
+-- Return the MessagePack header of an array of `total` values. The header has one, three or five bytes.
 local function array(total)
   if total < 16 then
     return string.char(0x90 + total)
@@ -89,7 +106,7 @@ local function record(...)
   return array(select('#', ...)) .. pack(...)
 end
 
--- Pack a table as an array of at least `known` values. Those after them, which a later release added, are kept.
+-- Pack a table as an array of at least `known` values. Any further values, which a later release has added, are kept.
 local function whole_record(values, known) return record(unpack(values, 1, math.max(known, table.maxn(values)))) end
 
 -- Join packed values into an array.
@@ -97,7 +114,8 @@ local function list(packed)
   return array(#packed) .. table.concat(packed)
 end
 
--- The values that are unpacked at once. They must fit on Lua's stack, and the number is even so that pairs stay together.
+-- How many values are passed to `unpack` at once. They must fit on Lua's stack, and the number is even so that pairs stay
+-- together.
 local UNPACK_BATCH = 1000
 
 -- Call a command with many members, in batches.
@@ -119,13 +137,14 @@ local function attempts_key(id) return base .. ':attempts:' .. id end
 -- A hash of a job's logs by claim, each [claim, attempt, data].
 local function logs_key(id) return base .. ':logs:' .. id end
 
--- The jobs that have logs. Earlier releases delete a job without its logs, which are found here.
+-- The set of jobs that have logs. Earlier releases delete a job without its logs, and `sweep_logs` finds such logs through this
+-- set.
 local LOGGED = base .. ':logged'
 
 -- The waiting items of a batch's group that have used this many attempts, by due time.
 local function items_key(group, attempts) return base .. ':items:' .. group .. ':' .. attempts end
 
--- A hash whose fields are the scheduled jobs that listen. Release 0.5.0 neither adds nor removes them.
+-- A hash whose fields are the ids of the scheduled jobs with LISTENING. Release 0.5.0 neither adds nor removes these fields.
 local LISTENERS = base .. ':listeners'
 
 -- The groups of waiting jobs with a version above 1, each as its queue, task and version, joined by NUL.
@@ -146,14 +165,17 @@ local function key_member(key, id) return key .. '\0' .. id end
 -- The key under which KEY_INDEX lists a job; see `JobRow.given_key`.
 local function given_key(job) return job[KEY] or job[DEBOUNCE_KEY] end
 
+-- The ids of all jobs, in lexicographic order.
 local ALL = base .. ':all'
 
+-- A hash of the number of jobs. Each field is a queue, a task and a state, joined by NUL.
 local COUNTS = base .. ':counts'
 
+-- A hash of the job that holds each unique key. Each field is a task, NUL and the key.
 local UNIQUE_KEYS = base .. ':keys'
 
--- The repair state: when damage was detected, which process is repairing it and when it was last seen, when the repair began,
--- its position and when it got there, and the time and result of the last repair.
+-- The state of repairs. It records when damage was detected, which process is repairing and when that process was last seen,
+-- when the repair began, the repair's position and when it was reached, and the time and result of the last repair.
 local DAMAGE = base .. ':damage'
 
 local function mark_damaged() call('HSET', DAMAGE, 'since', now) end
@@ -182,6 +204,7 @@ local OFFERS = base .. ':offers'
 
 local VERSION, PAUSES, TASKS = base .. ':version', base .. ':pauses', base .. ':tasks'
 
+-- The keys of limits, which `partitions.lua` describes.
 local function partition_key(partition) return base .. ':room:' .. partition end
 
 local function rechecks_key(name) return base .. ':looks:' .. name end

@@ -5,6 +5,7 @@ local function unpaused(queues)
   local pauses = call('HGETALL', PAUSES)
   if #pauses == 0 then return queues end
   local paused, rest = {}, {}
+  -- PAUSES has [paused at, until, by] for each queue. A pause without an end lasts until the queue is resumed.
   for at = 1, #pauses, 2 do
     local ends_at = cmsgpack.unpack(pauses[at + 1])[2]
     paused[pauses[at]] = not ends_at or ends_at > now
@@ -16,9 +17,12 @@ local function unpaused(queues)
   return rest
 end
 
--- Offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the worker withdraws
--- it or a queue is paused, and for a few seconds at most. It leaves out the `limited` tasks, except as `PlainOnly.deliverable`
--- allows. Producers of earlier releases read only the first values: the first list of queues, or all but `deliverable`.
+-- Record a worker's offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the
+-- worker withdraws the offer or a queue is paused, and for a few seconds at most. The offer leaves out the `limited` tasks,
+-- except as `PlainOnly.deliverable` allows.
+-- Producers of earlier releases read only the first values of an offer: some read only the first list of queues, and others
+-- read all but `deliverable`. An offer with `limited` tasks therefore leaves the first list empty, so that a producer which
+-- reads only that list delivers nothing.
 local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end
@@ -38,7 +42,7 @@ local function claim_template(worker, permits)
   return {tail = tail .. string.char(math.floor(length / 256), length % 256), permits = permits, total = 0}
 end
 
--- Return whether one of these permits is for this partition. Both are [limit name, key].
+-- Return whether one of these permits is for this partition. A permit and a partition are both [limit name, key].
 local function has_permit(permits, partition)
   for _, permit in ipairs(permits or {}) do
     if permit[1] == partition[1] and permit[2] == partition[2] then return true end
@@ -57,6 +61,7 @@ end
 -- Claim a job that is in no index and no counter, and return its reply. A reserved `start` is recorded as the time of the claim.
 local function claim_unindexed(worker, id, job, template, start)
   job[PARTITION] = nil
+  -- The fairness key and the batch no longer matter once the job runs, so the job may take the cheaper plain form.
   if (job[FAIR] or job[BATCH]) and not (start or template.permits) and runs_plain(job) then
     job[PLAIN] = true
     local packed = pack_job(job)
@@ -80,14 +85,15 @@ local function claim_job(worker, id, job, template, start)
   count(job, -1)
   Turns.leave(id, job)
   if job[BATCH] then remove(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), id) end
-  if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- jobs may be held behind it
+  if job[PARTITION] and not has_permit(template.permits, job[PARTITION]) then -- other jobs may be held behind this one
     Partitions.request_recheck(Partitions.name(job[PARTITION]))
   end
   if job[EXPIRES] then remove(EXPIRING, id) end
   return claim_unindexed(worker, id, job, template, start)
 end
 
--- Update the counters for plain jobs that changed state. `moved` has their number by packed task and queue.
+-- Update the counters for plain jobs that changed state. `moved` maps a packed task and queue, as `plain_header` returns them,
+-- to the number of such jobs.
 local function count_plain(moved, from, to)
   for head, total in pairs(moved) do
     local task, queue = cmsgpack.unpack(head)

@@ -1,7 +1,8 @@
 local before_done -- a function that `done` calls first
 
--- End a script: flush all buffered writes and counters, end turns in which no job has a key, unregister waitlists that are now
--- empty, and notify idle workers. Returns the packed reply that it is given.
+-- End a script, and return the packed reply that is passed in. This flushes all buffered writes and counters, deletes the turns
+-- of each band in which no job has a fairness key any more (see `turns.lua`), unregisters the waitlists that are now empty, and
+-- notifies idle workers.
 local function done(packed)
   if before_done then before_done() end
   flush()
@@ -24,6 +25,7 @@ local function done(packed)
     end
   end
   for key, each in pairs(waitlists) do
+    -- `left` means that a job may have left the waitlist in this script.
     if each.left and call('EXISTS', key) == 0 then
       local priorities = base .. ':' .. each.kind .. ':priorities:' .. each.name
       call('ZREM', priorities, each.priority)

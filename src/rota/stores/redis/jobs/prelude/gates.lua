@@ -12,8 +12,9 @@ local LAST_RELEASE_VERSION = 8
 
 local function required_version() return tonumber(call('HGET', VERSION, 'needs')) or 1 end
 
--- A layout 1 worker checks the required version only when its process opens the store, and not when it restarts inside it. It
--- does write to TASKS before it registers, so from version 2 on that key is a string, which makes the write fail.
+-- A layout 1 worker checks the required version only when its process opens the store, and not when the worker restarts inside
+-- that process. Such a worker does write to the hash TASKS before it registers. From version 2 on, TASKS is therefore a string,
+-- which makes that write fail, and the declarations are in MOVED_TASKS.
 local MOVED_TASKS = base .. ':declared'
 
 -- The declared `expires` of tasks. It is kept outside their defaults, whose format older processes depend on.
@@ -30,7 +31,8 @@ local function runs_at_most_once(task) return call('SISMEMBER', ONCE_TASKS, task
 
 local function tasks_key() return required_version() < 2 and TASKS or MOVED_TASKS end
 
--- Raise the required version, and unregister older workers so that they cannot claim. Those that have jobs keep their leases.
+-- Raise the required version, and unregister older workers so that they cannot claim. An older worker that has running jobs
+-- keeps its lease.
 local function require_version(version)
   local before = required_version()
   if before >= version then return end
@@ -48,8 +50,8 @@ local function require_version(version)
   end
 end
 
--- Require the last release if one of these workers is older. The version is not raised without need, because scripts skip work for
--- the features above it.
+-- Require the layout of the last release if one of these workers has an older layout. The required version is not raised
+-- without need, because a low version lets scripts skip the work for the features of higher versions.
 local function shut_out_earlier_releases(workers)
   if required_version() >= LAST_RELEASE_VERSION then return end
   for _, worker in ipairs(workers) do

@@ -1,6 +1,6 @@
 -- Loading, saving and indexing jobs, and their state transitions.
 
-local KEPT_ATTEMPTS = 100 -- snoozes and releases before this many latest attempts are deleted
+local KEPT_ATTEMPTS = 100 -- a snooze or release is forgotten once this many later attempts are recorded
 
 -- Return a job and its packed form; nil if it does not exist. If values were appended to a plain job, `job.parts` is the number
 -- of MessagePack values in the packed form, counting the array as one.
@@ -17,6 +17,7 @@ local function load(id)
     last, values_at = kind - 0x90, 2
   end
   local job = {cmsgpack.unpack(packed:sub(values_at))}
+  -- Read the values that were appended to a plain job, if any; `base.lua` lists the forms. The longest form has eight values.
   local claim, worker, claimed, finished, took, result, permits = unpack(job, last + 1, last + 7)
   if claim then
     for appended = last + 1, last + 8 do job[appended] = nil end
@@ -35,7 +36,8 @@ local function load(id)
   return job, packed
 end
 
--- Whether a job's success can be appended to it. A fairness key and a batch matter only until it is claimed.
+-- Return whether a job's success can be appended to its packed form. FAIR and BATCH are not tested, because they matter only
+-- until the job is claimed.
 local function runs_plain(job)
   return not (job[KEY] or job[DEBOUNCE_KEY] or job[PARTITION] or job[PERMITS])
     and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[TASK_VERSION])
@@ -73,7 +75,8 @@ local function plain_header(packed)
       return nil
     end
   end
-  -- An integer below 0x80 takes one byte, which the next claim number must also do. 0xc3 is `true`.
+  -- CLAIM and EXCUSED must take one byte each, as integers below 0x80 do. The next claim number must also fit in one byte. 0xc3
+  -- is `true`.
   local claim, excused, plain = packed:byte(at, at + 2)
   if claim < 0x7f and excused < 0x80 and plain == 0xc3 then return packed:sub(from, at - 1), claim end
 end
@@ -81,6 +84,7 @@ end
 -- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS. Long text is stored separately, so that state
 -- changes do not copy it.
 local function set_text(id, job, field, text)
+  -- The context of a batch's item begins with the id of its group.
   if field == CONTEXT then job[BATCH] = text and text:match('^{"rota%.batch":%["(%x+)"') or nil end
   if text and #text > MAX_INLINE then
     call('HSET', texts_key(id), field, text)
@@ -91,11 +95,11 @@ local function set_text(id, job, field, text)
   job[field] = text
 end
 
--- Return the first bytes of a text, and the rest of the last character among them.
+-- Return the first `bytes` bytes of a text, extended to the end of a UTF-8 character. Bytes 128 to 191 continue a character.
 local function beginning(text, bytes) return text:sub(1, bytes) .. text:sub(bytes + 1, bytes + 3):match('^[\128-\191]*') end
 
--- Return a job as it appears in replies: its id, its out-of-line texts by field number, and the packed job. With
--- `bytes`, its arguments, context and result are cut.
+-- Return a job as it appears in replies: its id, its out-of-line texts by field number, and the packed job. With `bytes`,
+-- out-of-line arguments, context and result are cut to about that length.
 local function job_reply(id, job, packed, bytes)
   local texts
   if job[ARGS] == true or job[CONTEXT] == true or job[RESULT] == true or job[REASON] == true or job[PROGRESS] == true then
@@ -110,12 +114,13 @@ local function job_reply(id, job, packed, bytes)
   return array(2 + (job.parts or 1)) .. pack(id, texts) .. packed
 end
 
--- Return the name of a held job's waitlist. It includes the queue and task, so that these can be read separately in order.
+-- Return the name of a held job's waitlist. The name includes the queue and task, so that the jobs of each queue and task can
+-- be read separately, in order.
 local function held_waitlist(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. Partitions.name(job[PARTITION]) end
 
 local function version_group(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION] end
 
--- Add a job that has a version to its group in VERSION_GROUPS, or remove it.
+-- Add a job that has a version to its group in VERSION_GROUPS if it is `waiting`, and otherwise remove it from the group.
 local function index_version(id, job, waiting)
   if job[TASK_VERSION] == 1 then return end
   local group = version_group(job)
@@ -128,7 +133,8 @@ local function index_version(id, job, waiting)
   end
 end
 
--- Add a job to LISTENERS. Each call also checks one entry, so those that an older process left behind disappear.
+-- Add a job to LISTENERS. Each call also checks one random entry, so that stale entries which an older process left behind
+-- disappear over time.
 local function index_listener(id)
   local other_id = call('HRANDFIELD', LISTENERS)
   if other_id and not indexed[other_id] then
@@ -138,13 +144,13 @@ local function index_listener(id)
   call('HSET', LISTENERS, id, '')
 end
 
--- The newest arguments of a debounce key run last; see `rota.stores.base.keys`.
+-- Debouncing. Among the jobs with one debounce key, the job with the newest arguments runs last; see `rota.stores.base.keys`.
 local Debounce = {}
 
 -- The set of the jobs with this job's debounce key that have not succeeded and are not outdated.
 function Debounce.set_key(job) return base .. ':debounced:' .. job[TASK] .. '\0' .. job[DEBOUNCE_KEY] end
 
--- Return the id and record of the unfinished job with the debounce key of a new or finished job.
+-- Given a new or finished job, return the id and record of the unfinished job that has the same debounce key, if there is one.
 function Debounce.unfinished(job)
   for _, id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
     local other = load(id)
@@ -160,8 +166,9 @@ end
 
 local COMPARED_IDS = 100
 
--- Return the id of the newest job with this job's debounce key, which may be its own. Ids come from the senders' clocks, so the
--- highest one need not be the newest.
+-- Return the id of the newest job with this job's debounce key, which may be `id` itself. Ids come from the senders' clocks, so
+-- the highest id need not be the newest. This therefore compares the creation times of the COMPARED_IDS highest ids and of all
+-- jobs in the key's set.
 function Debounce.newest(id, job)
   local task, key = job[TASK], job[DEBOUNCE_KEY]
   local prefix = key_member(key, '')
@@ -181,7 +188,8 @@ function Debounce.newest(id, job)
   return newest_id
 end
 
--- Mark the finished jobs that came before this ending job as outdated.
+-- Call this when a debounced job ends. It marks as outdated the failed and cancelled jobs that were enqueued earlier with the
+-- same debounce key, so that they cannot be retried.
 function Debounce.outdate_earlier(id, job)
   for _, other_id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
     local other = load(other_id)
@@ -198,6 +206,7 @@ end
 -- Remove a job from its state index; `index_job` adds it to the index of its new state. Between the two calls its state, due
 -- time, priority, queue, worker, version and partition may change. Save the job afterwards.
 local function unindex_job(id, job)
+  -- A flush applies removals before additions, so a buffered addition of this job must be written first.
   if indexed[id] then flush() end
   local state = job[STATE]
   count(job, -1)
@@ -207,7 +216,8 @@ local function unindex_job(id, job)
   if state == 'queued' or state == 'held' then Turns.leave(id, job) end
   if state == 'queued' then
     waitlist_remove('queued', job[QUEUE], job[PRIORITY], id)
-    if job[PARTITION] then Partitions.request_recheck(Partitions.name(job[PARTITION])) end -- jobs may be held behind it
+    -- Other jobs may be held behind this job, so its partition needs a recheck if it has one.
+    if job[PARTITION] then Partitions.request_recheck(Partitions.name(job[PARTITION])) end
   elseif state == 'scheduled' then
     remove(SCHEDULED, id)
     if job[LISTENING] then call('HDEL', LISTENERS, id) end
@@ -225,6 +235,7 @@ local function unindex_job(id, job)
   end
 end
 
+-- Add a job to the counters and to the indexes of its state. This undoes `unindex_job`.
 local function index_job(id, job)
   indexed[id] = true
   local state = job[STATE]
@@ -246,7 +257,8 @@ local function index_job(id, job)
   elseif state == 'scheduled' then
     add(SCHEDULED, job[DUE], id)
     if job[LISTENING] then index_listener(id) end
-    -- If another job is due first, idle workers read their timers again at that time.
+    -- Wake idle workers if this job is the next to become due. If another job is due first, they read their timers again at
+    -- that time. A job that expires or is due NEVER always wakes them.
     if not should_notify and (job[EXPIRES] or job[DUE] >= NEVER or call('ZCOUNT', SCHEDULED, now + 1, job[DUE]) == 0) then
       notify()
     end
@@ -273,7 +285,8 @@ local function acquire_key(id, job)
   if job[KEY] then call('HSET', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY], id) end
 end
 
--- Whether this id belongs to a job other than the one described. A KEY_WAITING key is gone after the first claim.
+-- Return whether this id belongs to a job other than the one described. A job with KEY_WAITING loses its key at the first
+-- claim, so from then on it matches any key.
 local function collides(id, task, args, key, context)
   local job = load(id)
   if not job then return false end
@@ -282,12 +295,12 @@ local function collides(id, task, args, key, context)
   return not (job[TASK] == task and same_key and stored(ARGS) == args and stored(CONTEXT) == context)
 end
 
--- Release a job's unique key. The job can still be found by it.
+-- Release a job's unique key, so that another job can take it. The job stays in KEY_INDEX, and can still be found by the key.
 local function release_key(job)
   if job[KEY] then call('HDEL', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY]) end
 end
 
--- Remove the unique key from a job. A debounced job can still be found by it.
+-- Remove the unique key from a job. Only a debounced job stays in KEY_INDEX, and can still be found by the key.
 local function drop_key(id, job)
   if job[KEY] then
     if not FINAL[job[STATE]] then release_key(job) end
@@ -296,8 +309,8 @@ local function drop_key(id, job)
   end
 end
 
--- Delete an unindexed job with its texts, attempts, logs and links. An unfinished job ends with this outcome, by default
--- cancelled.
+-- Delete an unindexed job with its texts, attempts, logs and links. If the job is unfinished, its followers see it end with
+-- `outcome`, or as cancelled if `outcome` is nil.
 local function delete_job(id, job, outcome, result, reason)
   if not FINAL[job[STATE]] then
     local end_reason = outcome and reason or 'deleted'
@@ -309,6 +322,7 @@ local function delete_job(id, job, outcome, result, reason)
   elseif FINAL[job[STATE]] then
     Links.keep_outcome(id, job[TASK], job[STATE], job[RESULT], job[REASON])
   end
+  -- `true` tells `Unread.report` that the messages are dropped with the job.
   if Unread.is_possible(job) then Unread.report(id, job, true) end
   if job[LINKED] then Links.delete_all(id) end
   if job[DEBOUNCE_KEY] then
@@ -320,7 +334,7 @@ local function delete_job(id, job, outcome, result, reason)
   remove(ALL, id)
   job_cache[id], unsaved[id] = false, nil
   local deleted = call('DEL', job_key(id), texts_key(id), attempts_key(id), logs_key(id))
-  if deleted > 1 then call('SREM', LOGGED, id) end -- it had more than its own key, so it may have had logs
+  if deleted > 1 then call('SREM', LOGGED, id) end -- more than the job's own key existed, so it may have had logs
 end
 
 -- Clean up an id whose job key was deleted, and mark the store for repair.
@@ -338,6 +352,7 @@ local function record_cause(id, claim, cause)
   call('HSET', texts_key(id), CAUSES, opening .. '"' .. claim .. '":"' .. cause .. '"}')
 end
 
+-- Remove an attempt's cause from the JSON object in CAUSES.
 local function forget_cause(id, claim)
   local before = call('HGET', texts_key(id), CAUSES)
   if not before then return end
@@ -353,7 +368,8 @@ end
 -- Fields of the record of an attempt.
 local ATTEMPT_CLAIM, ATTEMPT_ENDED_AT, ATTEMPT_OUTCOME = 1, 4, 5
 
--- Record the outcome of an unsuccessful attempt. A snooze or release before the last 100 records is forgotten.
+-- Record the outcome of an unsuccessful attempt. The new record pushes an older one out of the last KEPT_ATTEMPTS records. If
+-- that older record is a snooze or a release, it is deleted.
 local function record_attempt(id, job, outcome, took, kind, message, trace, cause)
   if cause then record_cause(id, job[CLAIM], cause) end
   local attempt = job[CLAIM] - job[EXCUSED]
@@ -387,9 +403,11 @@ local function finish_job(id, job, state, reason, took)
   save(id, job)
 end
 
--- Cancel a job whose work its successor will do, unless it is running or has saved anything. Returns whether it was cancelled.
+-- Cancel a debounced job because the job `successor` will do its work, and make its followers wait for the successor. A job
+-- that is running or has saved anything is left alone. Returns whether the job was cancelled.
 function Debounce.supersede(id, job, successor)
   if job[STATE] == 'running' then return false end
+  -- A link with a name is something that the job has saved, such as a step or a signal.
   for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
     if Links.name(field) ~= '' then return false end
   end
@@ -403,8 +421,8 @@ function Debounce.supersede(id, job, successor)
   return true
 end
 
--- Requeue a running job and save it. It is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait` of
--- -1 lasts until its links are counted or, if it `listens`, until it is woken.
+-- Requeue a running job and save it. The job is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait`
+-- of -1 has no end time: the job waits until its links are counted or, if it `listens`, until it is woken.
 local function requeue(id, job, reason, wait, listens)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)
@@ -417,6 +435,7 @@ local function requeue(id, job, reason, wait, listens)
   index_job(id, job)
   save(id, job)
   if not job[DEBOUNCE_KEY] then return end
+  -- A newer call may have taken the debounce key while this job was running.
   local successor = key_holder({[TASK] = job[TASK], [KEY] = job[DEBOUNCE_KEY]})
   if successor and successor ~= id and load(successor)[DEBOUNCE_KEY] then Debounce.supersede(id, job, successor) end
 end

@@ -5,7 +5,7 @@ local EXPIRY_VERSION = 2
 -- Fields of a new job as `records.encode_job` returns it.
 local NEW_ID, NEW_TASK, NEW_ARGS, NEW_KEY, NEW_CONTEXT, NEW_AFTER, NEW_KEY_FOR = 1, 2, 4, 9, 11, 17, 20
 
--- Return the id of the job that holds a new job's lasting key, which may be the new job's own.
+-- Return the id of the job that holds a new job's lasting key. That id may be the new job's own.
 local function lasting_holder(new)
   return new[NEW_KEY_FOR] and new[NEW_KEY] and Lasting.holder(new[NEW_TASK], new[NEW_KEY], new[NEW_ID])
 end
@@ -14,8 +14,9 @@ local function new_job_collides(new)
   return collides(new[NEW_ID], new[NEW_TASK], new[NEW_ARGS], new[NEW_KEY], new[NEW_CONTEXT])
 end
 
--- Overwrite the waiting job `id` with a new one and return its id. A job that is running or may have steps gives up its key
--- instead, and the result is nil. The due time is that of `rota.rules.keys.debounce`, and `replaced` has the fields to copy.
+-- Debounce: overwrite the waiting job `id`, which holds the key, with the job `new`, and return `id`. If the holder is running
+-- or may have steps, it gives up its key instead, and the result is nil. `replaced` lists the numbers of the fields to copy
+-- from `new`. The due time follows the rule in `rota.rules.keys.debounce`.
 local function replace_holder(id, new, replaced, args, context, expires, max_delay)
   local job = load(id)
   job[KEY_WAITING] = true
@@ -25,7 +26,7 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
     return nil
   end
   local waiting = Links.is_waiting(job)
-  if job[BATCH] then Batches.note_item(id, job) end -- it may have led a batch that is still full
+  if job[BATCH] then Batches.note_item(id, job) end -- the job may have been the leader of a batch that is still full
   unindex_job(id, job)
   job[DEBOUNCE_KEY] = job[KEY]
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
@@ -51,16 +52,21 @@ local function replace_holder(id, new, replaced, args, context, expires, max_del
   return id
 end
 
--- Make a new, unindexed job supersede the earlier job of its key, or else wait until that job has finished.
+-- Make a new, unindexed job supersede the unfinished job with the same debounce key. If that job cannot be superseded, make the
+-- new job wait until it has finished.
 function Debounce.follow_predecessor(id, job)
   local predecessor_id, predecessor = Debounce.unfinished(job)
   if not predecessor or Debounce.supersede(predecessor_id, predecessor, id) then return end
   require_version(WORKFLOWS_VERSION)
+  -- This is the link PREDECESSOR_FIELD. It is not strict and takes no output, which the two `false` say.
   Dependencies.link_parent(id, job, '', 0, predecessor_id, false, false)
   Links.make_waiting(job)
 end
 
--- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. Returns the key's holder.
+-- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. If another job holds the key,
+-- return that job's id, and otherwise nil.
+-- `copied` has the options that are stored as they are, by field number. `replace` is set for a debounced job, and lists the
+-- fields that it overwrites in the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
   local expires, expires_at, replace, max_delay, after, sequence, copied, key_for = unpack(new, 13, 20)

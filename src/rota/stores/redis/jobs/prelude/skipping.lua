@@ -1,23 +1,27 @@
 -- Claims that step over the jobs of some tasks: those that are paused, blocked or left to other workers.
 --
--- A *span* is a series of skipped jobs in a sorted set. A hash remembers the last member and the length of spans, by their first
--- member, so that a claim jumps over a backlog. A span whose length has changed is read again. Spans nest as in a skip list, so
--- that only the jobs near the change are read.
+-- A *span* is a series of consecutive skipped jobs in a sorted set. A hash remembers each span's last member and length, under
+-- its level and first member, so that a claim can jump over a backlog. A span whose length has changed is read again. Spans
+-- nest in levels as in a skip list, so that only the jobs near the change are read. The hash's field 'since' is the time from
+-- which the age of its spans is measured.
 --
--- If one job leaves a span and another joins it, the length hides the change. Spans are therefore forgotten when the counters
--- show that a job was missed, and after some time if only the order is at stake.
+-- If one job leaves a span and another joins it, the length hides the change, and the new job is missed. Spans are therefore
+-- forgotten in two cases. If a claim finds fewer jobs than the counters promise, the spans are forgotten at once. If there are
+-- enough other jobs to claim, a missed job only runs out of order, and the spans are forgotten after some time.
 
-local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8 -- the steps of one script, and the steps that are worth a span
+local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8 -- the most steps in one script, and the fewest that are remembered as a span
 local FIRST_LEVEL_STEP, LEVEL_FACTOR = 16, 4 -- the mean length of the shortest spans, and its growth with each level
-local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000 -- microseconds between rescans: at least, and for each job
+local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000 -- microseconds between rescans: the minimum, and the time per job
 local SPANS_TIMEOUT = 600000000 -- unused spans are pruned after this long
 
 local SPANS_IN_USE = base .. ':spans' -- the keys of the spans, by their last use
 
--- `unfinished` is set when the script has used up its steps. The next script continues where it stopped.
+-- A step moves over one job or one span. `unfinished` is set when the script has used up its MAX_SKIPPED steps. The spans let
+-- the next script continue where this one stopped.
 local Skipping = {steps = 0, unfinished = false}
 
--- Return a filter for this list of tasks: `tasks` is their set, and `name` is the same for all workers that skip them.
+-- Return a filter for this list of tasks: `tasks` is the list as a set, and `name` is a digest that is the same for all workers
+-- that skip these tasks.
 function Skipping.filter(list_of_tasks)
   local tasks = {}
   for _, task in ipairs(list_of_tasks) do tasks[task] = true end
@@ -41,7 +45,7 @@ function Skipping.record_tasks(worker, skip)
   return true
 end
 
--- Return whether the filter skips the job whose id ends this member.
+-- Return whether the filter skips a member of a sorted set. The last 32 characters of a member are its job's id.
 function Skipping.skips(filter, member)
   if not next(filter.tasks) then return false end
   local id = member:sub(-32)
@@ -67,7 +71,8 @@ function Skipping.prune(limit)
   end
 end
 
--- Return the number of levels at which a member ends one span and begins the next.
+-- Return the number of levels at which a member ends one span and begins the next. The number comes from a hash of the member,
+-- so every script picks the same boundaries.
 function Skipping.height(member)
   local hash = tonumber(redis.sha1hex(member):sub(1, 6), 16) + 1 -- never 0, which every length divides
   local height, length = 0, FIRST_LEVEL_STEP
@@ -78,8 +83,9 @@ function Skipping.height(member)
   return height
 end
 
--- Step over the skipped jobs of a sorted set, from the skipped member `first` on. Returns the next member and its rank, or nil at
--- the end of the set or of the script's steps. The span of level 0 is the whole series.
+-- Step over the skipped jobs of a sorted set, from the skipped member `first` on. Returns the first member that is not skipped,
+-- and its rank. The member is nil at the end of the set, and both are nil if the script has used up its steps.
+-- An entry is a table of a `member` and its `rank`. The span of level 0 is the whole series of skipped jobs.
 function Skipping.pass(key, filter, first)
   local spans = Skipping.spans_key(key, filter)
   local function remember(level, from, to)
@@ -124,7 +130,8 @@ function Skipping.pass(key, filter, first)
   end
   Skipping.steps = Skipping.steps + steps
   if steps >= MIN_REMEMBERED then
-    -- Other workers may take the skipped jobs, which leaves their spans behind.
+    -- Other workers may take the skipped jobs, which leaves useless spans behind. Start afresh if there are far more spans than
+    -- jobs.
     if call('HLEN', spans) > LEVEL_FACTOR * call('ZCARD', key) then call('DEL', spans) end
     remember(0, start, last)
   end
@@ -132,7 +139,7 @@ function Skipping.pass(key, filter, first)
   return entry.member, entry.rank
 end
 
--- Return how many queued jobs each queue has that its filter does not skip.
+-- Return, by queue, the number of queued jobs that the queue's filter does not skip. This includes the buffered changes.
 function Skipping.count_others(filters)
   local totals = {}
   local function add_up(queue, task, jobs)
@@ -149,9 +156,11 @@ function Skipping.count_others(filters)
   return totals
 end
 
--- Append the first `limit` jobs of a waitlist that the filter does not skip to `found`, and return how many there were.
+-- Append to `found` the first `limit` jobs of a waitlist that the filter does not skip, and return how many were appended. Each
+-- is a table with the job's id as `head`, which is the form that `sorts_before` compares.
 function Skipping.scan(found, key, priority, filter, limit)
   local kept, rank = 0, 0
+  -- `rank` is the position of the next job to examine. It becomes nil when the script has used up its steps.
   while rank and kept < limit do
     local from = rank
     local page = call('ZRANGE', key, from, from + limit - kept - 1, 'WITHSCORES')
@@ -172,7 +181,8 @@ function Skipping.scan(found, key, priority, filter, limit)
   return kept
 end
 
--- Return the first jobs of each queue. Also return the keys of the spans in the queues whose counters promise more jobs.
+-- Return up to `limit` jobs of each queue that are not skipped. Also return the keys of the doubtful spans: those of the queues
+-- in which the scan found fewer jobs than the counters promise.
 function Skipping.scan_queues(queues, limit, filters)
   local others = Skipping.count_others(filters)
   local found, doubtful = {}, {}
@@ -195,13 +205,15 @@ function Skipping.scan_queues(queues, limit, filters)
   return found, doubtful
 end
 
--- Like `peek_waitlists` for queued jobs, without the tasks that `skip` lists by queue. Returns the ids and the key of each.
+-- Like `peek_waitlists` for queued jobs, without the tasks that `skip` lists by queue. Returns the ids, and a parallel list of
+-- the keys of their waitlists.
 function Skipping.peek(worker, queues, limit, skip)
   flush()
   local filters = {}
   for _, queue in ipairs(queues) do filters[queue] = Skipping.filter(skip[queue] or {}) end
   local found, doubtful = Skipping.scan_queues(queues, limit, filters)
-  -- A damaged counter must not cause one rescan after another.
+  -- Doubtful spans are deleted, and the queues are scanned again. If jobs are still missing then, a counter may be damaged. The
+  -- worker's 'rescanned_at' records that time, so that a damaged counter does not cause one rescan after another.
   local own = skipping_key(worker)
   local rescanned_at = call('HGET', own, 'rescanned_at')
   if Skipping.unfinished then
@@ -219,6 +231,7 @@ function Skipping.peek(worker, queues, limit, skip)
   local ids, keys = {}, {}
   for number = 1, math.min(limit, #found) do
     ids[number], keys[number] = found[number].head, found[number].key
+    -- The caller removes the job, so `done` must check whether the waitlist is empty.
     waitlists[keys[number]].left = true
   end
   return ids, keys

@@ -1,5 +1,6 @@
 -- Cancelling and retrying a job.
 
+-- Cancel a waiting job. A running job is only marked, and its worker learns of the mark from its next heartbeat.
 local function cancel_job(id, job, reason)
   if job[STATE] == 'running' then
     job[CANCELLING] = true
@@ -9,12 +10,14 @@ local function cancel_job(id, job, reason)
   end
 end
 
--- Delete the links that a retry makes a job forget; see `retry_job`. Returns the children that had not finished.
+-- Delete the links that a retry makes a job forget; see `retry_job`. Returns the unfinished children that the retry must
+-- cancel.
 local function forget_links(id, job, fresh, restart)
   local arrivals, message_ids = Unread.arrivals(id)
   if FINAL[job[STATE]] then Dependencies.drop_rejected(id) end
   local children = {}
   if restart then
+    -- Each of `restart.signals` names a wait and the new name under which its signal is kept. Link 1 of a wait is its signal.
     local kept = {}
     for _, each in ipairs(restart.signals) do
       local old_name, new_name = each[1], each[2]
@@ -33,9 +36,10 @@ local function forget_links(id, job, fresh, restart)
   return children
 end
 
--- Queue a job again, unless it has finished and is outdated or another job has its key. A job that was already due keeps its
--- position in the queue. Earlier attempts no longer count. With `fresh` the job loses its steps. With `restart` it loses a set
--- of `names` and ranges of `items`, but not its `signals`. Call `Dependencies.reopen_followers` afterwards.
+-- Queue a job again. A job that was already due keeps its position in the queue. Earlier attempts no longer count. A finished
+-- job is left unchanged if it is outdated or if another job has its key. Call `Dependencies.reopen_followers` afterwards.
+-- With `fresh`, the job loses all its steps. With `restart`, it loses the links in the set `restart.names` and the values of
+-- the stream items in the ranges `restart.items`, but keeps the signals in `restart.signals`.
 local function retry_job(id, job, fresh, restart)
   local state, waiting = job[STATE], Links.is_waiting(job)
   if FINAL[state] then
@@ -50,6 +54,7 @@ local function retry_job(id, job, fresh, restart)
   if job[LINKED] then children = forget_links(id, job, fresh, restart) end
   local starts_over = fresh or restart or state == 'succeeded'
   if job[TASK_VERSION] and starts_over and not Links.has_steps(id) then job[TASK_VERSION] = nil end
+  -- `forget_links` may have deleted all the links that the job was waiting for.
   waiting = waiting and job[WAITS] ~= nil
   if not waiting then job[NOT_BEFORE], job[LISTENING] = nil, nil end
   if FINAL[state] then

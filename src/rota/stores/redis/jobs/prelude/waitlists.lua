@@ -1,6 +1,7 @@
--- Waitlists hold queued or held jobs in claim order: higher priority, then earlier due time, then id. A waitlist has a kind and
--- a name (for queued jobs, the queue) and is one sorted set per priority. Another set lists each name's priorities, and a third
--- lists each kind's names.
+-- Waitlists hold queued or held jobs in claim order: higher priority, then earlier due time, then id. A waitlist has a kind
+-- ('queued' or 'held') and a name, which for queued jobs is the queue. It is stored as one sorted set per priority, with due
+-- times as scores. A waitlist is *registered* in two more keys: a sorted set of each name's priorities, and a set of each
+-- kind's names.
 
 -- Return the key of a waitlist for one priority, and track it as one that this script may change.
 local function waitlist_key(kind, name, priority)
@@ -15,10 +16,12 @@ end
 
 local function waitlist_remove(kind, name, priority, id)
   local key = waitlist_key(kind, name, priority)
+  -- `left` makes `done` check whether the waitlist is now empty, and unregister it if so.
   waitlists[key].left = true
   remove(key, id)
 end
 
+-- Compare two cursors by the due time and then the id of their current jobs. `advance_cursor` describes a cursor.
 local function sorts_before(one, other)
   return one.due < other.due or (one.due == other.due and one.head < other.head)
 end
@@ -36,10 +39,14 @@ local function sift_down(heap, at)
   heap[at] = cursor
 end
 
--- Move a cursor to the next id of its waitlist, and return whether there is one. Each read is as long as all before it, so that
--- a waitlist costs in proportion to what is taken from it.
--- A cursor has its current id `head` and that job's `due` time, the last `page` of ids and scores that was read, the number of
--- ids that this read asked for (`step`), the index of the current score in the page (`at`), and the number of ids `taken`.
+-- Move a cursor to the next id of its waitlist, and return whether there is one. `wanted` is the most ids that the caller still
+-- needs. Each page is as long as all earlier pages together, so the cost of a waitlist is in proportion to the ids taken from
+-- it.
+-- A cursor has these fields:
+-- - `head` is the current id, and `due` is that job's due time.
+-- - `page` is the last reply of ZRANGE, in which ids and scores alternate, and `step` is how many ids that read asked for.
+-- - `at` is the index of the current score in the page.
+-- - `taken` is the number of ids that have been taken from the waitlist.
 local function advance_cursor(cursor, wanted)
   cursor.at = cursor.at + 2
   cursor.taken = cursor.taken + 1
@@ -54,7 +61,8 @@ local function advance_cursor(cursor, wanted)
   return cursor.head ~= nil
 end
 
--- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries.
+-- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries. `taken` receives the
+-- number of ids that came from each key.
 local function merge_waitlists(ids, taken, kind, names, priority, limit)
   local prefix = base .. ':' .. kind .. ':' .. priority .. ':'
   local heap = {}
@@ -65,6 +73,8 @@ local function merge_waitlists(ids, taken, kind, names, priority, limit)
   for at = math.floor(#heap / 2), 1, -1 do sift_down(heap, at) end
   while #heap > 0 and #ids < limit do
     local cursor = heap[1]
+    -- A cursor has no `key` until its first id is taken, and is opened here. With `step` 0, the empty page does not count as a
+    -- short last page, so `advance_cursor` goes on to read the first real page.
     if not cursor.key then
       cursor.key = waitlist_key(kind, cursor.name, priority)
       cursor.page = {}
@@ -114,6 +124,7 @@ local function peek_waitlists(kind, names, limit)
     end
     if #ids >= limit then break end
   end
+  -- The caller may remove these ids, so `done` must check whether their waitlists are empty.
   for key in pairs(taken) do waitlists[key].left = true end
   return ids, taken
 end

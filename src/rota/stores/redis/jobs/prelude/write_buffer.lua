@@ -1,12 +1,14 @@
 -- Each command has a high fixed cost, so writes to jobs and their indexes are buffered and sent together. Use numbers as scores
 -- but never as members: Redis 7.2 writes 2000000000 as 2e+9.
 
+-- In `job_cache`, false means that the job does not exist, and nil that it has not been read.
 local job_cache, unsaved = {}, {} -- packed jobs by id: all that were read or written, and those not yet flushed
 local adding, removing = {}, {} -- sorted set members by key; in `adding`, each follows its score
 local starting, stopping = {}, {} -- running job ids by key; in `starting`, each is followed by the packed job
 local indexed = {} -- ids of the jobs indexed since the last flush
 local waitlists = {} -- waitlists tracked by `waitlist_key`, by key; `left` is set if a job may have been removed
 
+-- Return the table under this key, and create it if it is missing.
 local function members_of(sets, key)
   local members = sets[key]
   if not members then
@@ -28,7 +30,7 @@ local function remove(key, id)
   members[#members + 1] = id
 end
 
--- The same for a worker's running hash, which stores the whole job.
+-- Like `add` and `remove`, for a worker's running hash, which stores the whole packed job under its id.
 local function add_running(key, id, packed)
   local members = members_of(starting, key)
   members[#members + 1] = id
@@ -59,6 +61,7 @@ local function flush()
   for key, members in pairs(removing) do call_batched('ZREM', key, members) end
   for key, members in pairs(adding) do
     call_batched('ZADD', key, members)
+    -- A waitlist that gains a job must be registered, so that claims find it; see `waitlists.lua`.
     local entry = waitlists[key]
     if entry and not entry.registered then
       entry.registered = true

@@ -10,16 +10,20 @@ local LASTING_KEYS = base .. ':lasting_keys'
 -- The members that expire, by that time.
 local LASTING_EXPIRY = base .. ':lasting_expiry'
 
--- Return the member of a key, its job's id and its expiry time, or nothing if it is not stored.
+-- Return a key's member in LASTING_KEYS, the id of the key's job and the key's expiry time. Returns nil if the key is not
+-- stored.
 function Lasting.find(task, key)
   local name = task .. '\0' .. key
+  -- This range has exactly the members that begin with the name and NUL.
   local member = call('ZRANGEBYLEX', LASTING_KEYS, '[' .. name .. '\0', '(' .. name .. '\1', 'LIMIT', 0, 1)[1]
   if not member then return nil end
+  -- After the name come the id, the creation time and the expiry time. In a Lua pattern, %z matches NUL.
   local id, expires_at = member:match('^(%x+)%z%-?%d+%z([^%z]*)', #name + 2)
   return member, id, tonumber(expires_at)
 end
 
--- Return the id of the job that holds a key. An expired key still stops a repeated insert of its own job, `new_id`.
+-- Return the id of the job that holds a key. An expired key has no holder, unless it names the job `new_id` that is being
+-- inserted. An expired key thus still stops a repeated insert of its own job.
 function Lasting.holder(task, key, new_id)
   local _, id, expires_at = Lasting.find(task, key)
   if not id then return nil end
@@ -33,7 +37,7 @@ function Lasting.delete(member)
   call('ZREM', LASTING_EXPIRY, member)
 end
 
--- Store a key in place of any with its name.
+-- Store a key, in place of any stored key with the same task and name. Only a request has a `digest` and `jobs`.
 function Lasting.put(task, key, id, created_at, expires_at, digest, jobs)
   local before = Lasting.find(task, key)
   if before then Lasting.delete(before) end
@@ -47,7 +51,8 @@ end
 -- Fields of what `Lasting.request` returns. The id is that of the request's first job.
 local REQUEST_ID, REQUEST_EXPIRES_AT, REQUEST_JOBS = 3, 5, 7
 
--- Return the key of a request from its member, as the arguments of `Lasting.put`. Returns nothing for a unique key.
+-- Decode the member of a request's key into a list of the arguments of `Lasting.put`. Returns nil for the member of any other
+-- key.
 function Lasting.request(member)
   local key, id, created_at, expires_at, digest, ids = member:match('^%z(%x+)%z(%x+)%z(%-?%d+)%z(%-?%d+)%z([^%z]*)%z(.*)$')
   if not key then return nil end

@@ -2,8 +2,9 @@
 
 local Messages = {}
 
--- Append a message to an unfinished job's inbox, and wake the job. Returns a `Posted`. `posted` is the name of the link that
--- records the message's id, if it has one. That link and the envelope's get the same arrival as the message.
+-- Append a message to an unfinished job's inbox, and wake the job. Returns a `Posted`.
+-- A message takes up to three links, which all get the same arrival: the message itself, a link named `posted` that records the
+-- message's id if it has one, and a link that holds the `envelope` if the message was posted to a key.
 function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   if posted and Links.load(id, Links.field(posted, 1)) then return 'duplicate' end
   local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last', inbox .. '\0size'))
@@ -24,7 +25,7 @@ function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   return 'added'
 end
 
--- Add the job of an envelope, unless another holds its key. Returns the id of that one.
+-- Add the job of an envelope, unless another job holds its unique key. Returns the id of that holder, or nil if there is none.
 function Messages.start(envelope)
   local new, copied = envelope.job, {}
   -- The loader fills this table with `records.OPTIONS`: the number of each option's field, by its name.
@@ -48,7 +49,8 @@ function Messages.deliver(envelope, max_size)
   return Messages.append(id, load(id), envelope.inbox, envelope.value, max_size, envelope.posted, envelope), id
 end
 
--- Give what `Unread.take` has returned to the key's next job. A new job gets the links as they are.
+-- Give the unread messages that `Unread.take` has returned to the next job with their unique key. If this adds a new job, the
+-- links and their counters are copied to that job unchanged.
 function Messages.hand_over(taken)
   local first = Unread.decode(taken.first.text)
   if load(first.id) or Messages.start(first) then -- no new job was added, so the messages are posted one by one

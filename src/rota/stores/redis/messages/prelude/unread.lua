@@ -1,19 +1,23 @@
 -- What becomes of messages that a job leaves unread or drops; see `rota.stores.base.extended.ExtendedStore.post_to_key`.
+-- A message that was posted to a key has an *envelope*, which has all that is needed to deliver the message to another job. The
+-- envelope is stored as a link with the same number as the message, under the name that `Unread.envelopes_name` returns.
 
 local Unread = {}
 
--- The end of the name of an inbox's envelopes.
+-- The suffix of the name under which an inbox's envelopes are stored.
 local ENVELOPE = '\31envelope\0310'
 
 -- The messages that `promote` has to report, each as the fields of `rota.stores.shared.unread.Undelivered`.
 local UNDELIVERED = base .. ':undelivered'
 
--- Whether a job can have envelopes. A KEY_WAITING key is gone after the first claim.
+-- Return whether a job can have envelopes: it has links, and has or had a unique key. A KEY_WAITING key is gone after the first
+-- claim.
 function Unread.is_possible(job) return job[LINKED] and (job[KEY] or job[KEY_WAITING]) end
 
 function Unread.envelopes_name(inbox) return inbox:sub(1, -#INBOX - 1) .. ENVELOPE end
 
--- Decode a `rota.model.jobs.Envelope`. It also gets its `text`, and the `id` of its job as that is stored.
+-- Decode a `rota.model.jobs.Envelope`, with nil for JSON's null. The result has two more fields: `text` is the JSON itself, and
+-- `id` is the id of the envelope's job without dashes.
 function Unread.decode(text)
   local envelope = cjson.decode(text)
   for _, fields in ipairs({envelope, envelope.job}) do
@@ -56,9 +60,12 @@ function Unread.envelopes(id)
   return found
 end
 
--- Remove a job's unread messages that were posted to its key, without decoding their envelopes. The one that started the job
--- stays, or it could start jobs forever. Returns nil if there are none. Otherwise the result has the `links` as fields and values,
--- the `counts` for them, the `envelopes` with their `arrival` and `text`, and the `first` of those.
+-- Remove a job's unread messages that were posted to its key, without decoding all their envelopes. The message that started
+-- the job is not taken, because it could otherwise start one job after another forever.
+-- Returns nil if there are no such messages, and otherwise a table:
+-- - `links` and `counts` are flat lists of fields and values, to be written to another job's links and link counters.
+-- - `envelopes` has the `arrival` and `text` of each message's envelope.
+-- - `first` is the envelope that arrived first.
 function Unread.take(id)
   local inboxes, counts = {}, Links.counts_key(id)
   for _, field in ipairs(call('HKEYS', counts)) do
@@ -90,7 +97,8 @@ function Unread.take(id)
     for n = tonumber(first) or 1, tonumber(last) do
       local envelope_field, message_field = Links.field(name, n), Links.field(inbox, n)
       local link = stored[envelope_field] and cmsgpack.unpack(stored[envelope_field])
-      -- The message that started the job comes first, so no envelope is decoded once one has been taken.
+      -- An envelope with this job's id belongs to the message that started the job. That message comes first, so once a message
+      -- has been taken (`lowest` is set), no further envelope needs decoding.
       if link and (lowest or Unread.decode(link[LINK_RESULT]).id ~= id) then
         local envelope = {arrival = Links.arrival(link), text = link[LINK_RESULT]}
         if not taken.first or envelope.arrival < taken.first.arrival then taken.first = envelope end
@@ -114,7 +122,7 @@ function Unread.take(id)
     end
   end
   if not taken.first then return nil end
-  -- The link that records a message's id has the message's arrival, and is taken with it.
+  -- The link that records a message's id has the same arrival as the message. Take those links too.
   local ids = 0
   for at = 1, #all, 2 do
     local field, packed = all[at], all[at + 1]
@@ -132,13 +140,15 @@ function Unread.take(id)
   return taken
 end
 
--- Delete the lasting key of a message's id, if the message with this job in its envelope has it.
+-- Delete the lasting key `id_key` that records a message's id, if that key still belongs to the message. The key names the job
+-- in the message's envelope, which is `id`.
 function Unread.release_id(id_key, id)
   local member, holder = Lasting.find('', id_key)
   if member and holder == id then Lasting.delete(member) end
 end
 
--- Report the envelopes of a job that has ended. If it is being deleted, their messages lose their ids.
+-- Report the unread messages with envelopes of a job that has ended. `is_dropped` means that the job is being deleted. The ids
+-- of its messages are then released, so that the messages can be posted again.
 function Unread.report(id, job, is_dropped)
   for _, envelope in ipairs(Unread.envelopes(id)) do
     if is_dropped and envelope.id_key then Unread.release_id(envelope.id_key, envelope.id) end
@@ -148,7 +158,7 @@ function Unread.report(id, job, is_dropped)
   end
 end
 
--- Return the arrivals of a job's signals and messages as a set, and the links of the ids of its messages by their fields.
+-- Return two tables: the set of the arrivals of a job's signals and messages, and the links that record message ids, by field.
 function Unread.arrivals(id)
   local arrivals, ids = {}, {}
   Links.each(id, function (field, link)
@@ -158,7 +168,8 @@ function Unread.arrivals(id)
   return arrivals, ids
 end
 
--- Delete the ids of the messages that a job has lost since `Unread.arrivals` returned these.
+-- Release the ids of the messages that a job has lost, so that they can be posted again. `had` and `ids` are the results of
+-- `Unread.arrivals` from before the job's links were deleted.
 function Unread.release_ids(id, had, ids)
   if not next(ids) then return end
   local has = Unread.arrivals(id)

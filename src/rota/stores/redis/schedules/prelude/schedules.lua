@@ -1,15 +1,17 @@
--- One hash holds all schedules by task and name, each as a MessagePack map with the fields of `ScheduleRow`.
+-- One hash holds all declared schedules by task and name, each as a MessagePack map with the fields of `ScheduleRow`.
 local SCHEDULES = base .. ':schedules'
 
 local function schedule_field(schedule) return schedule.task .. '\0' .. schedule.name end
 
--- Overwrite the fields of a schedule if it still equals `expected` (nil for none). Returns whether it did.
+-- Overwrite the fields of a declared schedule if its cron, zone and next run still equal those of `expected`. `expected` is nil
+-- if the schedule must not exist yet. Returns whether the schedule was written.
 local function swap_schedule(expected, wanted)
   local found = call('HGET', SCHEDULES, schedule_field(wanted))
   local current = found and cmsgpack.unpack(found) or {}
   expected = expected or {}
   if current.cron ~= expected.cron or current.zone ~= expected.zone or current.next_at ~= expected.next_at then return false end
-  current.last_at = nil -- the one field that `wanted` may lack, since a table holds no nil
+  -- `last_at` is the only field that may be nil. The loop below would not copy a nil, so clear the field first.
+  current.last_at = nil
   for name, value in pairs(wanted) do current[name] = value end
   call('HSET', SCHEDULES, schedule_field(wanted), pack(current))
   return true
@@ -23,13 +25,15 @@ local function prune_schedules()
   end
 end
 
--- Stored schedules, by the same field: each as its revision and its JSON, all in lexicographic order, and by their next run
--- unless they are paused.
+-- The keys of stored schedules, which all use the field of `schedule_field`:
+-- - STORED is a hash. Each value is the schedule's revision, followed by its JSON.
+-- - STORED_INDEX has all fields in lexicographic order.
+-- - STORED_DUE has the fields of the schedules that are not paused, by their next run.
 local STORED, STORED_INDEX, STORED_DUE = base .. ':stored_schedules', base .. ':schedule_index', base .. ':schedule_due'
 
 local REVISION_LENGTH = 16
 
--- Whether a stored schedule has this revision, or with nil does not exist.
+-- Return whether a stored schedule has this revision. A nil revision matches only a schedule that does not exist.
 local function has_revision(field, revision)
   local found = call('HGET', STORED, field)
   if not found then return revision == nil end

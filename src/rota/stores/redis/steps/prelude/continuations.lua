@@ -19,16 +19,19 @@ end
 local function continue_job(id, job, continuation)
   local args, names, signals, streams, mark, version = unpack(continuation, 1, 6)
   local counts, kept = Links.counts_key(id), {}
+  -- Set aside the signals to keep, under their new names. Link 1 of a wait is its signal.
   for _, each in ipairs(signals) do
     local old_name, new_name = each[1], each[2]
     local signal = Links.load(id, Links.field(old_name, 1))
     if signal and signal[OUTCOME] == 'succeeded' then kept[new_name] = signal end
   end
+  -- Delete all steps. Only a step has the counter `order`.
   for _, field in ipairs(call('HKEYS', counts)) do
     if field:sub(-6) == '\0order' then delete_name(id, Links.name(field)) end
   end
   for _, name in ipairs(names) do delete_name(id, name) end
   for name, signal in pairs(kept) do Links.add(id, name, 1, signal) end
+  -- Delete each stream's items before number `last`. That item stays without its value, so that no number is used twice.
   for _, each in ipairs(streams) do
     local name, last = each[1], each[2]
     local first = tonumber(call('HGET', counts, name .. '\0first')) or 1
@@ -41,6 +44,7 @@ local function continue_job(id, job, continuation)
   call('HDEL', texts_key(id), CAUSES)
   set_text(id, job, ARGS, args)
   set_text(id, job, PROGRESS, nil)
+  -- The running attempt becomes the job's first.
   job[EXCUSED] = job[CLAIM] - 1
   job[LOSSES], job[SPARED], job[WAITS] = nil, nil, nil
   job[TASK_VERSION] = version

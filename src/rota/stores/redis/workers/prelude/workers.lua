@@ -1,6 +1,7 @@
 -- Workers and their running jobs.
 
--- The fields of a worker's row that scripts use. Its running jobs, lease and idle status are in separate keys.
+-- The positions of the fields of a worker's row that scripts use, and the number of fields. A worker's running jobs, lease
+-- expiry and idle status are in separate keys.
 local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 
 -- The limits that each worker declares. They are kept outside its row, whose format older processes depend on.
@@ -9,11 +10,12 @@ local WORKER_LIMITS = base .. ':worker_limits'
 -- The workers that record starts.
 local WORKER_STARTS = base .. ':worker_starts'
 
--- The queues that workers of all queues leave out.
+-- For each worker that serves all queues, the queues that it leaves out.
 local WORKER_EXCLUSIONS = base .. ':worker_exclusions'
 
 -- The versions above 1 of each worker's tasks.
 local WORKER_TASK_VERSIONS = base .. ':worker_task_versions'
+-- Further fields of `WorkerRow`, each in a hash by worker.
 local WORKER_FAULTS = base .. ':worker_faults'
 local WORKER_RETENTIONS = base .. ':worker_retentions'
 local WORKER_QUEUE_SLOTS = base .. ':worker_queue_slots'
@@ -24,7 +26,8 @@ local WORKER_TAKES_REQUESTS = base .. ':worker_takes_requests'
 local WORKER_REQUESTS = base .. ':worker_requests'
 local QUIET_WORKERS = base .. ':quiet_workers'
 
--- Clean up a running job whose key was deleted, using the copy in the worker's running hash.
+-- Clean up a running job whose Redis key was deleted. The copy in the worker's running hash is put into `job_cache`, so that
+-- the usual functions can unindex and delete the job.
 local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
   local job = job_cache[id] and load(id)
@@ -39,7 +42,8 @@ local function drop_missing_running(worker, id)
   job_cache[id] = false
 end
 
--- Return a job that this worker runs. If the worker's running hash is wrong, remove the entry and return nil.
+-- Return the job `id` if this worker is running it. Otherwise the entry in the worker's running hash is stale: remove it and
+-- return nil.
 local function owned(worker, id)
   local job = load(id)
   if job and job[STATE] == 'running' and job[WORKER] == worker then return job end
@@ -47,8 +51,8 @@ local function owned(worker, id)
   remove_running(running_key(worker), id)
 end
 
--- Requeue a worker's job without using an attempt, unless it is to be cancelled or runs at most once. Returns whether the
--- worker had the job.
+-- Requeue a worker's job without using an attempt. A job that is being cancelled is cancelled instead, and a job that has
+-- started and runs at most once fails. Returns whether the worker had the job.
 local function release_job(worker, id, reason, cause)
   local job = owned(worker, id)
   if not job then return false end
@@ -63,13 +67,14 @@ local function release_job(worker, id, reason, cause)
     record_attempt(id, job, 'released', took, nil, reason, '', cause)
     job[EXCUSED] = job[EXCUSED] + 1
     if cause then job[SPARED] = (job[SPARED] or 0) + 1 end
-    if job[START_CLAIM] then job[EXPIRES] = nil end -- it has started
+    if job[START_CLAIM] then job[EXPIRES] = nil end -- the job has started, so it can no longer expire
     requeue(id, job, reason)
   end
   return true
 end
 
--- The hash of which tasks a worker skips, and when it last searched their jobs for one that it had missed.
+-- A hash with two fields: 'tasks' is a digest of the tasks that a worker skips, and 'rescanned_at' is when the worker last
+-- searched the skipped jobs for a job that it had missed. See `skipping.lua`.
 local function skipping_key(worker) return base .. ':skipped:' .. worker end
 
 -- Delete a worker that has no running jobs left.
