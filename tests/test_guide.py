@@ -36,7 +36,7 @@ at 100000000: nothing due
 
 
 @pytest.mark.parametrize("clock", [None, lambda: START], ids=["the store's clock", "the scenario's clock"])
-def test_the_guides_transcript_comes_out_to_the_letter(store_url: str, clock: None, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_guides_transcript_is_reproduced_exactly(store_url: str, clock: None, capsys: pytest.CaptureFixture[str]) -> None:
     with Rota(store_url, clock=clock, keep_succeeded=0) as app:
 
         @app.task(name="greet")

@@ -57,7 +57,7 @@ def test_an_unknown_job_is_not_found(app: Rota) -> None:
             app.explain(id)
 
 
-def test_coroutines_may_ask_too(app: Rota) -> None:
+def test_explain_can_be_awaited(app: Rota) -> None:
     job = app.send("t")
     assert asyncio.run(app.aexplain(job.id)).sentences[-1] == asyncio.run(job.aexplain()).sentences[-1]
 

@@ -25,7 +25,7 @@ def test_a_cancelled_job_does_not_run(app: Rota) -> None:
     assert (waiting.status, waiting.reason, later.refresh().status) == (State.CANCELLED, "cancelled", State.CANCELLED)
 
 
-def test_a_change_by_the_handle_itself_is_seen_at_the_next_look(app: Rota) -> None:
+def test_a_change_through_a_handle_is_seen_at_its_next_read(app: Rota) -> None:
     job = app.send("t")
     assert job.status is State.QUEUED
     job.cancel()
@@ -118,7 +118,7 @@ def test_every_change_can_be_awaited(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_a_change_of_many_goes_in_steps_and_reports_how_far_it_is(app: Rota) -> None:
+def test_a_bulk_change_runs_in_steps_and_reports_progress(app: Rota) -> None:
     many = 2 * BATCH_SIZE + 7
     app.named("t").enqueue_many(() for _ in range(many))
     other = app.send("other")
@@ -169,7 +169,7 @@ def test_a_job_that_left_its_state_since_it_was_found_stays_as_it_is(app: Rota, 
     assert [app.get(job.id).status for job in (jobs[0], jobs[2], jobs[3])] == [State.QUEUED, State.CANCELLED, State.QUEUED]
 
 
-def test_a_cancel_of_many_returns_those_that_were_asked_to_stop(app: Rota) -> None:
+def test_a_bulk_cancel_returns_the_jobs_that_were_asked_to_stop(app: Rota) -> None:
     app.send("first")
     claimed(app)
     [changed] = app.change_all(Transition.CANCEL, where())
@@ -183,6 +183,6 @@ def test_jobs_are_not_changed_in_other_ways(app: Rota, move: Any) -> None:
         app.change_all(move, where())
 
 
-def test_a_change_of_many_on_an_unknown_queue_is_refused(app: Rota) -> None:
+def test_a_bulk_change_on_an_unknown_queue_is_refused(app: Rota) -> None:
     with pytest.raises(ConfigError, match="no queue is named 'mial'"):
         app.change_all(Transition.DELETE, where(queue="mial"))

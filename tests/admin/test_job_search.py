@@ -23,14 +23,14 @@ def test_a_job_is_found_by_its_id(app: Rota) -> None:
     assert (found.id, found.task, found.status, found.existed) == (job.id, "t", State.QUEUED, False)
 
 
-def test_what_can_be_no_id_is_not_found(app: Rota) -> None:
+def test_a_malformed_id_is_not_found(app: Rota) -> None:
     for id in STRANGE:
         for look in (app.get, app.cancel, app.retry, app.delete):
             with pytest.raises(JobNotFound, match=r"^no job "):
                 look(id)  # type: ignore[arg-type]
 
 
-def test_only_the_very_id_finds_a_job(app: Rota) -> None:
+def test_only_the_exact_id_finds_a_job(app: Rota) -> None:
     id = app.send("t").id
     for other in (id.upper(), id.replace("-", ""), f"{{{id}}}", f" {id}", f"{id}\n"):
         with pytest.raises(JobNotFound):
@@ -44,7 +44,7 @@ def test_an_id_that_nobody_has_is_not_found(app: Rota) -> None:
             look(unknown)
 
 
-def test_facts_are_those_of_the_last_refresh(app: Rota) -> None:
+def test_fields_are_those_of_the_last_refresh(app: Rota) -> None:
     job = app.send("t")
     assert job.status is State.QUEUED
     app.get(job.id).cancel()
@@ -59,7 +59,7 @@ def test_a_job_that_is_gone_cannot_be_refreshed(app: Rota) -> None:
         job.refresh()
 
 
-def test_every_fact_can_be_read(clocked: Rota, clock: Clock) -> None:
+def test_every_field_of_a_job_can_be_read(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="fail", max_attempts=1)
     def fail() -> None:
         raise ValueError("no")

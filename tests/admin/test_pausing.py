@@ -40,7 +40,7 @@ def test_run_one_and_drain_leave_a_paused_queue_alone(mailed: Rota, queues: list
     assert ran(mailed, queues=queues) == ["send"]
 
 
-def test_a_task_function_that_pauses_its_queue_is_the_last_of_it(app: Rota) -> None:
+def test_no_job_runs_after_a_task_function_pauses_its_queue(app: Rota) -> None:
     @app.task(name="stop", queue="mail")
     def stop() -> None:
         app.pause("mail")
@@ -58,7 +58,7 @@ def test_a_pause_until_a_time_is_over_at_it(mailed: Rota, clock: Clock) -> None:
     assert ran(mailed) == ["send"]
 
 
-def test_a_chosen_time_may_lie_behind_the_pause(mailed: Rota, clock: Clock) -> None:
+def test_a_drain_at_a_time_after_the_pause_runs_the_job(mailed: Rota, clock: Clock) -> None:
     mailed.send("send")
     mailed.pause("mail", until=60)
     assert ran(mailed, now=clock.now + timedelta(seconds=59)) == []
@@ -88,7 +88,7 @@ def test_a_running_job_goes_on_and_is_recorded(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("until", [60, 60.0, timedelta(minutes=1)], ids=["int", "float", "timedelta"])
-def test_a_span_counts_from_now(mailed: Rota, clock: Clock, until: Any) -> None:
+def test_a_duration_counts_from_now(mailed: Rota, clock: Clock, until: Any) -> None:
     mailed.pause("mail", until=until, by="Ada")
     [queue] = [each for each in mailed.queues() if each.paused]
     assert queue.pause is not None
@@ -97,13 +97,13 @@ def test_a_span_counts_from_now(mailed: Rota, clock: Clock, until: Any) -> None:
 
 
 @pytest.mark.parametrize("by", [None, ""])
-def test_nobody_need_be_named(mailed: Rota, by: str | None) -> None:
+def test_the_author_of_a_pause_is_optional(mailed: Rota, by: str | None) -> None:
     mailed.pause("mail", by=by)
     assert [queue.pause.by for queue in mailed.queues() if queue.pause] == [""]
 
 
 @pytest.mark.parametrize("by", [0, b"Ada", "x" * 300, "two\nlines"])
-def test_what_can_be_no_name_is_refused(mailed: Rota, by: Any) -> None:
+def test_an_invalid_name_is_refused(mailed: Rota, by: Any) -> None:
     with pytest.raises(ConfigError, match=r"^by="):
         mailed.pause("mail", by=by)
 
@@ -118,7 +118,7 @@ def test_what_can_be_no_name_is_refused(mailed: Rota, by: Any) -> None:
         (True, "not a duration"),
     ],
 )
-def test_what_is_no_end_of_a_pause_is_refused(mailed: Rota, until: Any, said: str) -> None:
+def test_an_invalid_end_of_a_pause_is_refused(mailed: Rota, until: Any, said: str) -> None:
     with pytest.raises(ConfigError, match=said):
         mailed.pause("mail", until=until)
     assert not [each for each in mailed.queues() if each.paused]
@@ -130,7 +130,7 @@ def test_a_time_that_is_past_is_refused(mailed: Rota, clock: Clock) -> None:
 
 
 @pytest.mark.parametrize("name", ["", "a\nb", "q" * 201, 5])
-def test_what_is_no_name_is_refused(mailed: Rota, name: Any) -> None:
+def test_a_value_that_is_not_a_name_is_refused(mailed: Rota, name: Any) -> None:
     for do in (mailed.pause, mailed.resume):
         with pytest.raises(ConfigError, match="queue="):
             do(name)
@@ -169,7 +169,7 @@ def test_queues_are_listed_with_what_is_unfinished(mailed: Rota, clock: Clock) -
     assert by_name["not yet known"].paused
 
 
-def test_what_is_due_and_was_not_promoted_waits_too(mailed: Rota, clock: Clock) -> None:
+def test_a_due_job_that_was_not_promoted_waits_too(mailed: Rota, clock: Clock) -> None:
     mailed.named("other").using(queue="post", delay=60).enqueue()
     clock.forward(60)
     [post] = [queue for queue in mailed.queues() if queue.name == "post"]

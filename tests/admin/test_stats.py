@@ -67,7 +67,7 @@ def test_nothing_is_wrong_with_an_empty_store(clocked: Rota) -> None:
     assert clocked.check(max_wait=0) == []
 
 
-def test_all_is_well_while_a_worker_serves_what_waits(clocked: Rota) -> None:
+def test_no_problem_is_reported_while_a_worker_serves_the_waiting_jobs(clocked: Rota) -> None:
     clocked.send("t")
     joined(clocked, tasks=["t"])
     assert clocked.check(max_wait=60) == []
@@ -163,6 +163,6 @@ def test_what_the_store_warns_of_is_reported(store_url: str) -> None:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("wait", [-1, "soon", float("nan"), True])
-def test_the_longest_wait_is_a_span(app: Rota, wait: float) -> None:
+def test_the_longest_wait_is_a_duration(app: Rota, wait: float) -> None:
     with pytest.raises(ConfigError, match=r"^max_wait="):
         app.check(wait)

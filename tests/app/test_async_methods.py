@@ -54,20 +54,20 @@ PAIRS = [
 ]
 
 
-def test_the_walk_meets_every_part_of_the_api() -> None:
+def test_the_check_covers_every_part_of_the_api() -> None:
     met = {f"{kind.__name__}.{name}" for kind, name in PAIRS}
     assert {"Rota.send", "Rota.drain", "Rota.jobs", "Job.refresh", "Job.wait", "Task.enqueue_many", "NamedTask.enqueue"} <= met
 
 
 @pytest.mark.parametrize(("kind", "name"), PAIRS, ids=lambda each: each if isinstance(each, str) else each.__name__)
-def test_a_method_has_a_twin_of_the_same_shape(kind: type, name: str) -> None:
+def test_a_method_has_an_async_version_with_the_same_signature(kind: type, name: str) -> None:
     method, other = getattr(kind, name), getattr(kind, twin(name), None)
     assert other is not None, f"{kind.__name__}.{name} has no twin {twin(name)}"
     assert inspect.iscoroutinefunction(other)
     assert inspect.signature(other) == inspect.signature(method)
 
 
-def test_no_coroutine_stands_alone() -> None:
+def test_every_async_method_has_a_sync_version() -> None:
     twins = {(kind, twin(name)) for kind, name in [*PAIRS, (Job, "waiting")]}  # a property that reads the store
     for kind in TOUCHES_NOTHING:
         for name in methods(kind):

@@ -1,4 +1,4 @@
-"""The door for coroutines: those that enqueue together share transactions, and no trouble of one is another's."""
+"""The batcher for async enqueues: concurrent calls share transactions, and the error of one affects no other."""
 
 from __future__ import annotations
 
@@ -42,11 +42,11 @@ def counter() -> Counter:
 
 
 @pytest.fixture
-def door(counter: Counter) -> Iterator[AsyncBatcher]:
-    door = AsyncBatcher(counter.insert)
-    yield door
+def batcher(counter: Counter) -> Iterator[AsyncBatcher]:
+    batcher = AsyncBatcher(counter.insert)
+    yield batcher
     counter.free.set()
-    door.close()
+    batcher.close()
 
 
 def a_job(task: str = "t") -> NewJob:
@@ -58,13 +58,13 @@ async def until_reached(counter: Counter) -> None:
     await asyncio.to_thread(counter.reached.wait, 30)
 
 
-def test_those_that_wait_together_share_a_transaction_and_each_gets_its_own(door: AsyncBatcher, counter: Counter) -> None:
+def test_concurrent_calls_share_a_transaction_and_each_gets_its_own_result(batcher: AsyncBatcher, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        first = door.insert(a_job())
+        first = batcher.insert(a_job())
         await until_reached(counter)
         given = [a_job() for _ in range(32)]
-        others = [door.insert(each) for each in given]
+        others = [batcher.insert(each) for each in given]
         await asyncio.sleep(0)
         counter.free.set()
         await first
@@ -75,10 +75,10 @@ def test_those_that_wait_together_share_a_transaction_and_each_gets_its_own(door
     assert counter.groups == [1, 32]
 
 
-def test_a_large_group_goes_in_several_transactions(door: AsyncBatcher, counter: Counter) -> None:
+def test_a_large_group_goes_in_several_transactions(batcher: AsyncBatcher, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        waiting = [door.insert(a_job()) for _ in range(3_200)]
+        waiting = [batcher.insert(a_job()) for _ in range(3_200)]
         await until_reached(counter)
         counter.free.set()
         await asyncio.gather(*waiting)
@@ -89,13 +89,15 @@ def test_a_large_group_goes_in_several_transactions(door: AsyncBatcher, counter:
 
 
 @pytest.mark.parametrize("error", [ValueError("bad"), SystemExit(1)], ids=repr)
-def test_a_job_that_is_refused_does_not_fail_its_neighbours(door: AsyncBatcher, counter: Counter, error: BaseException) -> None:
+def test_a_job_that_is_refused_does_not_fail_its_neighbours(
+    batcher: AsyncBatcher, counter: Counter, error: BaseException
+) -> None:
     async def main() -> list[object]:
         counter.free.clear()
-        first = door.insert(a_job())
+        first = batcher.insert(a_job())
         await until_reached(counter)
         counter.refuses = lambda group: error if any(job.task == "bad" for job in group) else None
-        waiting = [asyncio.create_task(_caught(door, a_job(task=task))) for task in ("good", "bad", "good")]
+        waiting = [asyncio.create_task(_caught(batcher, a_job(task=task))) for task in ("good", "bad", "good")]
         await asyncio.sleep(0)
         counter.free.set()
         await first
@@ -106,29 +108,29 @@ def test_a_job_that_is_refused_does_not_fail_its_neighbours(door: AsyncBatcher, 
     assert counter.groups == [1, 3, 1, 1, 1]
 
 
-async def _caught(door: AsyncBatcher, given: NewJob) -> object:
+async def _caught(batcher: AsyncBatcher, given: NewJob) -> object:
     """What became of it, with an error as a value: one that ends a program would end the loop."""
     try:
-        return await door.insert(given)
+        return await batcher.insert(given)
     except BaseException as error:
         return error
 
 
-def test_an_unavailable_store_fails_all_pending_calls_at_once(door: AsyncBatcher, counter: Counter) -> None:
+def test_an_unavailable_store_fails_all_pending_calls_at_once(batcher: AsyncBatcher, counter: Counter) -> None:
     counter.refuses = lambda group: StoreUnavailable("away")
 
     async def main() -> None:
-        for answer in await asyncio.gather(*(door.insert(a_job()) for _ in range(10)), return_exceptions=True):
+        for answer in await asyncio.gather(*(batcher.insert(a_job()) for _ in range(10)), return_exceptions=True):
             assert isinstance(answer, StoreUnavailable)
 
     asyncio.run(main())
     assert sum(counter.groups) == 10
 
 
-def test_a_caller_that_is_cancelled_leaves_the_others_alone(door: AsyncBatcher, counter: Counter) -> None:
+def test_a_caller_that_is_cancelled_leaves_the_others_alone(batcher: AsyncBatcher, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        cancelled, stays = (door.insert(a_job()) for _ in range(2))
+        cancelled, stays = (batcher.insert(a_job()) for _ in range(2))
         await until_reached(counter)
         cancelled.cancel()
         counter.free.set()
@@ -139,19 +141,19 @@ def test_a_caller_that_is_cancelled_leaves_the_others_alone(door: AsyncBatcher, 
     asyncio.run(main())
 
 
-def test_a_loop_that_was_closed_meanwhile_harms_nobody(door: AsyncBatcher, counter: Counter) -> None:
+def test_a_loop_that_was_closed_meanwhile_harms_nobody(batcher: AsyncBatcher, counter: Counter) -> None:
     async def abandon() -> None:
         counter.free.clear()
-        task = door.insert(a_job())
+        task = batcher.insert(a_job())
         await until_reached(counter)
         task.cancel()
 
     asyncio.run(abandon())
     counter.free.set()
-    assert isinstance(asyncio.run(_caught(door, a_job())), Inserted)
+    assert isinstance(asyncio.run(_caught(batcher, a_job())), Inserted)
 
 
-def test_several_loops_use_it_at_once(door: AsyncBatcher, counter: Counter) -> None:
+def test_several_loops_use_it_at_once(batcher: AsyncBatcher, counter: Counter) -> None:
     together = threading.Barrier(4)
     answers: list[bool] = []
 
@@ -159,7 +161,7 @@ def test_several_loops_use_it_at_once(door: AsyncBatcher, counter: Counter) -> N
         async def main() -> None:
             together.wait()
             given = [a_job() for _ in range(50)]
-            inserted = await asyncio.gather(*map(door.insert, given))
+            inserted = await asyncio.gather(*map(batcher.insert, given))
             answers.append([put.id for put in inserted] == [job.id for job in given])
 
         asyncio.run(main())
@@ -173,32 +175,32 @@ def test_several_loops_use_it_at_once(door: AsyncBatcher, counter: Counter) -> N
     assert sum(counter.groups) == 200
 
 
-def test_what_waits_is_inserted_before_it_closes_and_it_opens_again(door: AsyncBatcher, counter: Counter) -> None:
+def test_closing_inserts_the_pending_jobs_and_the_batcher_can_reopen(batcher: AsyncBatcher, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
-        waiting = [door.insert(a_job()) for _ in range(5)]
+        waiting = [batcher.insert(a_job()) for _ in range(5)]
         await until_reached(counter)
-        closing = asyncio.create_task(asyncio.to_thread(door.close))
+        closing = asyncio.create_task(asyncio.to_thread(batcher.close))
         counter.free.set()
         assert len(await asyncio.gather(*waiting)) == 5
         await closing
-        assert isinstance(await door.insert(a_job()), Inserted)
-        assert await door.run(lambda: 7) == 7
+        assert isinstance(await batcher.insert(a_job()), Inserted)
+        assert await batcher.run(lambda: 7) == 7
 
     asyncio.run(main())
 
 
-def test_nobody_is_left_waiting_by_a_close(door: AsyncBatcher) -> None:
+def test_nobody_is_left_waiting_by_a_close(batcher: AsyncBatcher) -> None:
     async def main() -> None:
         ended = asyncio.Event()
 
         async def keep_closing() -> None:
             while not ended.is_set():
-                await asyncio.to_thread(door.close)
+                await asyncio.to_thread(batcher.close)
 
         closing = asyncio.create_task(keep_closing())
         for _ in range(100):
-            both = asyncio.gather(door.insert(a_job()), door.run(lambda: 7))
+            both = asyncio.gather(batcher.insert(a_job()), batcher.run(lambda: 7))
             await asyncio.wait_for(both, 30)
         ended.set()
         await closing
@@ -206,22 +208,22 @@ def test_nobody_is_left_waiting_by_a_close(door: AsyncBatcher) -> None:
     asyncio.run(main())
 
 
-def test_a_call_sees_its_callers_context(door: AsyncBatcher) -> None:
+def test_a_call_sees_its_callers_context(batcher: AsyncBatcher) -> None:
     seen: ContextVar[str] = ContextVar("seen")
 
     async def main() -> str:
         seen.set("mine")
-        return await door.run(seen.get)
+        return await batcher.run(seen.get)
 
     assert asyncio.run(main()) == "mine"
 
 
-def test_an_error_of_a_call_reaches_its_caller(door: AsyncBatcher) -> None:
+def test_an_error_of_a_call_reaches_its_caller(batcher: AsyncBatcher) -> None:
     def call() -> None:
         raise KeyError("x")
 
     with pytest.raises(KeyError, match="x"):
-        asyncio.run(door.run(call))
+        asyncio.run(batcher.run(call))
 
 
 @pytest.mark.slow
@@ -257,13 +259,13 @@ def test_callers_with_one_key_at_the_same_time_make_one_job(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_a_thread_that_could_not_be_started_is_tried_again(door: AsyncBatcher) -> None:
+def test_a_thread_that_could_not_be_started_is_tried_again(batcher: AsyncBatcher) -> None:
     async def main() -> None:
         before = threading.stack_size(2**60)  # more than any system gives
         try:
-            assert isinstance(await door.insert(a_job()), Inserted)  # in the caller's thread
+            assert isinstance(await batcher.insert(a_job()), Inserted)  # in the caller's thread
         finally:
             threading.stack_size(before)
-        assert isinstance(await asyncio.wait_for(door.insert(a_job()), 30), Inserted)
+        assert isinstance(await asyncio.wait_for(batcher.insert(a_job()), 30), Inserted)
 
     asyncio.run(main())

@@ -20,7 +20,7 @@ def test_a_job_is_in_the_store_when_enqueue_returns(app: Rota) -> None:
     assert (row.args, row.state, row.attempt, row.key, job.existed) == ('{"name":"Ada"}', State.QUEUED, 0, None, False)
 
 
-def test_what_an_enum_names_is_its_value_however_jobs_are_added(app: Rota) -> None:
+def test_an_enum_option_is_stored_as_its_value_however_jobs_are_added(app: Rota) -> None:
     class Queue(StrEnum):
         MAIL = "mail"
 
@@ -103,7 +103,7 @@ async def _declare_elsewhere(app: Rota) -> None:
     await other.aclose()
 
 
-def test_a_task_declared_here_needs_no_word_from_the_store(app: Rota) -> None:
+def test_a_task_sent_by_name_uses_its_local_declaration(app: Rota) -> None:
     @app.task(name="ship", queue="goods")
     def ship() -> None: ...
 
@@ -116,7 +116,7 @@ def test_a_named_task_reports_what_it_is(app: Rota) -> None:
     assert (task.name, repr(task)) == ("shop.ship", "<NamedTask shop.ship>")
 
 
-def test_a_job_is_itself_however_it_was_found(app: Rota) -> None:
+def test_handles_of_one_job_are_equal_however_it_was_found(app: Rota) -> None:
     job, other = app.send("t"), app.send("t")
     found = app.get(job.id)
     assert found == job

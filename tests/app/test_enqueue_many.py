@@ -34,7 +34,7 @@ def test_many_jobs_come_from_a_generator(app: Rota) -> None:
     assert app.get(jobs[-1].id).row.args == f'{{"number":{MANY - 1}}}'
 
 
-def test_the_returns_come_in_the_order_of_the_calls(app: Rota) -> None:
+def test_jobs_are_returned_in_the_order_of_the_calls(app: Rota) -> None:
     jobs = counting(app).enqueue_many([(number,) for number in range(5_000)])
     found = {row.id: row.args for row in app.store.get([job.id for job in jobs])}
     assert [found[job.id] for job in jobs] == [f'{{"number":{number}}}' for number in range(5_000)]

@@ -82,7 +82,7 @@ def test_a_payload_that_cannot_be_read_fails_its_own_job(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", ["nan", "inf", "-inf"])
-def test_a_result_that_is_no_number_is_never_lost_in_silence(app: Rota, number: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_result_that_is_not_a_number_is_never_lost_silently(app: Rota, number: str, caplog: pytest.LogCaptureFixture) -> None:
     @app.task(name="t", keep_result=True)
     def compute() -> dict[str, list[float]]:
         return {"a": [1.0, float(number)]}

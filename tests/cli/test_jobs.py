@@ -55,13 +55,13 @@ def test_pages_follow_one_another(shop: Shop, call: Call) -> None:
     assert len(seen) == len(set(seen)) == 6
 
 
-def test_a_list_of_nothing_reports_it(call: Call) -> None:
+def test_an_empty_list_is_reported(call: Call) -> None:
     assert call("jobs") == "no jobs\n"
     assert call.json("jobs") == {"jobs": [], "next": None}
     assert call("jobs", "--status", "failed") == "no matching jobs\n"
 
 
-def test_a_queue_that_never_was_is_refused(shop: Shop, call: Call) -> None:
+def test_an_unknown_queue_is_refused(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "--queue", "mial")
     assert result.exit_code == 1
     assert "mial" in result.stderr
@@ -102,7 +102,7 @@ def test_suggested_commands_can_be_copied(shop: Shop, call: Call, url: str) -> N
     assert f"rota jobs retry {failed} --url {place}  (" in call("jobs", "show", failed, "--url", url)
 
 
-def test_show_reports_what_a_job_carries_along(url: str, call: Call) -> None:
+def test_show_reports_a_jobs_context(url: str, call: Call) -> None:
     tenant: ContextVar[object] = ContextVar("tenant")
     with Rota(url, context=[tenant]) as app:
         context = copy_context()

@@ -189,9 +189,7 @@ LOSSY_BUT_DOCUMENTED = [
 @pytest.mark.parametrize(
     ("annotation", "value", "expected"), LOSSY_BUT_DOCUMENTED, ids=[str(n) for n in range(len(LOSSY_BUT_DOCUMENTED))]
 )
-def test_tuples_become_lists_and_ints_floats_where_the_annotation_reports_it(
-    annotation: Any, value: Any, expected: Any
-) -> None:
+def test_tuples_become_lists_and_ints_floats_if_annotated_so(annotation: Any, value: Any, expected: Any) -> None:
     assert round_trip(annotation, value) == expected
 
 
@@ -273,7 +271,7 @@ REFUSED = [
 
 
 @pytest.mark.parametrize(("annotation", "value", "words"), REFUSED, ids=[str(n) for n in range(len(REFUSED))])
-def test_what_would_not_come_back_is_refused_with_its_path(annotation: Any, value: Any, words: str) -> None:
+def test_a_value_that_would_not_round_trip_is_refused_with_its_path(annotation: Any, value: Any, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words) as refused:
         taking(annotation).encode((value,), {}, LIMIT)
     assert "task: x" in str(refused.value)

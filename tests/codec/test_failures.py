@@ -197,7 +197,7 @@ CASES: list[tuple[str, Any, str]] = [
     ],
     ids=repr,
 )
-def test_a_reason_has_the_type_where_the_message_alone_reports_nothing(error: BaseException, reason: str) -> None:
+def test_a_reason_includes_the_type_if_the_message_alone_is_unclear(error: BaseException, reason: str) -> None:
     assert failure_of(error).reason == reason
 
 
@@ -245,7 +245,7 @@ def test_a_long_trace_is_cut_in_its_middle() -> None:
     assert "number 19" in trace
 
 
-def test_causes_are_reported_eldest_first_with_their_links() -> None:
+def test_chained_exceptions_are_reported_oldest_first() -> None:
     try:
         try:
             raise KeyError("inner")
@@ -277,7 +277,7 @@ def test_no_local_variable_is_shown() -> None:
     assert "hunter2" not in failure_of(caught.value).trace
 
 
-def test_own_frames_at_the_head_are_left_out_and_those_below_stay() -> None:
+def test_rotas_frames_are_left_out_only_at_the_top_of_a_traceback() -> None:
     library: dict[str, Any] = {"__name__": "rota.execution.attempt"}
     exec(compile("def run(body):\n    body()", "/lib/rota/attempt.py", "exec"), library)
 

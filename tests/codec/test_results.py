@@ -61,7 +61,7 @@ def test_a_result_comes_back_as_it_was(function: Any, value: Any) -> None:
         (unknown, 1, "unknown: the return annotation cannot be read"),
     ],
 )
-def test_a_result_that_would_not_come_back_is_refused(function: Any, value: Any, words: str) -> None:
+def test_a_result_that_would_not_round_trip_is_refused(function: Any, value: Any, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words):
         Signature(function).encode_result(value)
 
@@ -73,7 +73,7 @@ def test_a_stored_result_that_does_not_fit_is_refused_with_a_clear_error(text: s
 
 
 @pytest.mark.parametrize("function", [a_stranger, unknown])
-def test_a_result_that_cannot_be_carried_does_not_keep_the_task_from_being_called(function: Any) -> None:
+def test_a_result_that_cannot_be_serialized_does_not_keep_the_task_from_being_called(function: Any) -> None:
     signature = Signature(function)
     signature.check()
     assert signature.encode((1,), {}, 100) == '{"x":1}'

@@ -9,7 +9,7 @@ import pytest
 from django_backend.core_project import database_of
 from django_backend.user_project import python
 from support.passwords import guarded_postgres
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 
 ROTATING = """
@@ -68,7 +68,7 @@ MIGRATE = ("-m", "django", "migrate")
 
 @pytest.mark.slow
 def test_reads_in_a_transaction_that_holds_the_poolers_only_connection(postgres_server: PostgresServer, tmp_path: Path) -> None:
-    with postgres_server.database() as url, bouncing(postgres_server.directory, default_pool_size=1) as pooler:
+    with postgres_server.database() as url, running_pgbouncer(postgres_server.directory, default_pool_size=1) as pooler:
         python(tmp_path, *MIGRATE, DATABASES={"default": database_of(url)})
         direct = database_of(url)
         pooled = {**database_of(pooler.url(direct["NAME"])), "OPTIONS": {"assume_role": "postgres"}}

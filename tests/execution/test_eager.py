@@ -66,7 +66,7 @@ def test_code_that_refreshes_and_waits_works_as_with_a_store(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_arguments_make_the_same_way_as_through_a_store(app: Rota) -> None:
+def test_arguments_are_serialized_as_with_a_store(app: Rota) -> None:
     got: list[Any] = []
     app.task(name="take")(lambda value: got.append(value))
     given = ("a", {"b": [1]})
@@ -93,7 +93,7 @@ def test_a_task_function_that_fails_does_not_raise_in_the_caller(app: Rota, capl
     ("signal", "reason"),
     [(Retry(5, "busy"), "busy"), (Abandon("refunded"), "refunded"), (Snooze(60), "snoozed: eager mode runs a job once")],
 )
-def test_a_signal_ends_the_job_since_nothing_is_waited_for(app: Rota, signal: Exception, reason: str) -> None:
+def test_a_control_exception_fails_the_job_because_eager_mode_never_waits(app: Rota, signal: Exception, reason: str) -> None:
     def body() -> None:
         raise signal
 
@@ -101,17 +101,17 @@ def test_a_signal_ends_the_job_since_nothing_is_waited_for(app: Rota, signal: Ex
     assert (job.status, job.reason, len(job.attempts())) == (State.FAILED, reason, 1)
 
 
-def test_a_coroutine_function_behind_a_plain_function_fails_and_reports_what_to_do(app: Rota) -> None:
+def test_a_coroutine_function_wrapped_in_a_sync_function_fails_with_advice(app: Rota) -> None:
     job = app.task(name="t")(lambda *_: nothing()).enqueue()
     assert (job.status, job.reason) == (State.FAILED, NOT_AWAITED.format(task="t"))
 
 
-def test_a_result_is_kept_only_where_the_task_reports_it(app: Rota) -> None:
+def test_a_result_is_kept_only_if_the_task_asks_for_it(app: Rota) -> None:
     with pytest.raises(ResultNotKept):
         app.task(name="t")(lambda: 5).enqueue().result()
 
 
-def test_what_does_not_fit_is_refused_as_with_a_store(app: Rota) -> None:
+def test_invalid_arguments_are_refused_as_with_a_store(app: Rota) -> None:
     ran: list[int] = []
 
     @app.task
@@ -129,7 +129,7 @@ def test_what_does_not_fit_is_refused_as_with_a_store(app: Rota) -> None:
     assert ran == [1, 2]
 
 
-def test_many_are_run_by_coroutines_too(app: Rota) -> None:
+def test_an_async_bulk_enqueue_runs_its_jobs_too(app: Rota) -> None:
     ran: list[int] = []
     task = app.task(name="take")(lambda number: ran.append(number))
     asyncio.run(task.aenqueue_many([(1,), (2,)]))
@@ -151,7 +151,7 @@ def test_a_task_function_may_enqueue_other_jobs(app: Rota) -> None:
     assert seen == [(down, 1) for down in range(9, -1, -1)]
 
 
-def test_a_task_that_is_not_here_cannot_be_run(app: Rota) -> None:
+def test_an_undeclared_task_cannot_be_run(app: Rota) -> None:
     with pytest.raises(ConfigError, match="no task here is named elsewhere: import its module"):
         app.send("elsewhere")
 
@@ -170,7 +170,7 @@ def test_progress_is_in_the_row(app: Rota) -> None:
     assert job.row.progress.startswith('{"done":1,"total":2,"note":"","at":')
 
 
-def test_a_job_takes_its_time(app: Rota, clock: Clock) -> None:
+def test_a_job_records_when_it_finished(app: Rota, clock: Clock) -> None:
     job = app.task(name="t")(lambda: None).enqueue()
     assert job.finished_at is not None
     assert timedelta() <= job.finished_at - clock.now < timedelta(seconds=PATIENCE)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from rota import Abandon, CurrentJob, Rota, Snooze, State
-from support.hook_helpers import arounds, bodies, work
+from support.hook_helpers import around_hooks, sync_and_async_tasks, work
 
 
 class Odd(BaseException):
@@ -39,13 +39,13 @@ def raising(error: BaseException, after: bool) -> list[Any]:
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.slow(unless="run.*(Cancelled|Snooze)|eager.*SystemExit")
-def test_what_an_around_raises_is_reported_and_the_task_function_runs_and_ends_as_it_does(
+def test_an_error_in_an_around_hook_is_reported_and_does_not_affect_the_task_function(
     here: Rota, error: BaseException, after: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     told: list[str] = []
-    for each in (arounds("a", told)[0], *raising(error, after), arounds("b", told)[1]):
+    for each in (around_hooks("a", told)[0], *raising(error, after), around_hooks("b", told)[1]):
         here.around(each)
-    for task in bodies(here, lambda: told.append("body")):
+    for task in sync_and_async_tasks(here, lambda: told.append("body")):
         told.clear()
         caplog.clear()
         assert work(here, task) == "succeeded"
@@ -55,7 +55,7 @@ def test_what_an_around_raises_is_reported_and_the_task_function_runs_and_ends_a
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.slow(unless="run-Cancelled|eager-Generator")
-def test_what_other_hooks_raise_is_reported_and_concerns_no_job(
+def test_an_error_in_another_hook_is_reported_and_affects_no_job(
     here: Rota, error: BaseException, caplog: pytest.LogCaptureFixture
 ) -> None:
     def wrong(*_: object) -> None:
@@ -129,7 +129,7 @@ def odd_steps() -> dict[str, Sequence[Any]]:
 
 
 @pytest.mark.parametrize(("what", "hooks"), odd_steps().items())
-def test_an_around_that_keeps_to_no_rule_is_reported_and_the_task_functions_error_counts(
+def test_a_misbehaving_around_hook_is_reported_and_the_task_functions_error_counts(
     here: Rota, what: str, hooks: Sequence[Any], caplog: pytest.LogCaptureFixture
 ) -> None:
     for each in hooks:
@@ -138,7 +138,7 @@ def test_an_around_that_keeps_to_no_rule_is_reported_and_the_task_functions_erro
     def fail() -> None:
         raise ValueError("bad")
 
-    for task in bodies(here, fail, max_attempts=1):
+    for task in sync_and_async_tasks(here, fail, max_attempts=1):
         caplog.clear()
         assert work(here, task) == "failed: bad"
         assert caplog.text.count(what) == 2
@@ -155,7 +155,7 @@ def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
-def test_an_around_that_hangs_takes_the_task_functions_time(memory: Rota) -> None:
+def test_an_around_hook_that_hangs_counts_against_the_tasks_timeout(memory: Rota) -> None:
     told: list[str] = []
 
     @memory.around
@@ -174,7 +174,7 @@ def test_an_around_that_hangs_takes_the_task_functions_time(memory: Rota) -> Non
     assert told == ["left"]
 
 
-def test_an_around_that_hangs_at_its_end_is_interrupted_and_the_work_is_done(
+def test_an_around_hook_that_hangs_at_its_end_is_interrupted_and_the_work_is_done(
     memory: Rota, caplog: pytest.LogCaptureFixture
 ) -> None:
     @memory.around

@@ -13,20 +13,20 @@ import pytest
 import rota
 from execution import hooked, hooked_around
 from rota import ConfigError, CurrentJob, Rota, current_job
-from support.hook_helpers import arounds, bodies, said, work
+from support.hook_helpers import around_hooks, said, sync_and_async_tasks, work
 
 
-def test_what_goes_around_nests_in_the_order_in_which_it_was_registered(here: Rota) -> None:
+def test_around_hooks_nest_in_the_order_of_their_registration(here: Rota) -> None:
     told: list[str] = []
 
     @here.on_start
     def start(job: CurrentJob) -> None:
         told.append(f"start of {job.task}")
 
-    for each in (*arounds("a", told), *arounds("b", told)):
+    for each in (*around_hooks("a", told), *around_hooks("b", told)):
         here.around(each)
     inside = ["a in", "a in", "b in", "b in"]
-    for task in bodies(here, lambda: told.append("body")):
+    for task in sync_and_async_tasks(here, lambda: told.append("body")):
         told.clear()
         assert work(here, task) == "succeeded"
         assert told == [*inside, f"start of {task.name}", "body", *(each.replace("in", "out") for each in reversed(inside))]
@@ -39,8 +39,8 @@ def test_a_task_function_sees_the_context_variables_that_hooks_set_and_the_next_
         seen.append(said.get())
         said.set("a body's")
 
-    for task in bodies(here, body):
-        for each in arounds(task.name, []):
+    for task in sync_and_async_tasks(here, body):
+        for each in around_hooks(task.name, []):
             task.around(each)
 
         @task.on_start
@@ -78,7 +78,7 @@ def test_a_hook_receives_its_job(app: Rota) -> None:
 
 def test_a_hook_of_a_task_is_not_called_for_others(memory: Rota) -> None:
     told: list[str] = []
-    one, other = bodies(memory, lambda: None)
+    one, other = sync_and_async_tasks(memory, lambda: None)
     one.on_start(lambda job: told.append(f"start {job.task}"))
     one.on_success(lambda job, result: told.append(f"success {job.task}"))
     work(memory, one)
@@ -119,7 +119,7 @@ def test_around_sees_the_tasks_exception(here: Rota) -> None:
         def body(error: BaseException = error) -> None:
             raise error
 
-        for number, task in enumerate(bodies(here, body, max_attempts=1)):
+        for number, task in enumerate(sync_and_async_tasks(here, body, max_attempts=1)):
             heard.clear()
             assert work(here, task).startswith("failed: ")
             if number == 0 or not isinstance(error, StopIteration):  # of which Python makes another error in a coroutine
@@ -128,13 +128,13 @@ def test_around_sees_the_tasks_exception(here: Rota) -> None:
 
 
 def test_a_hook_is_no_part_of_a_failures_trace(memory: Rota) -> None:
-    for each in arounds("a", []):
+    for each in around_hooks("a", []):
         memory.around(each)
 
     def fail() -> None:
         raise ValueError("bad")
 
-    for task in bodies(memory, fail, max_attempts=1):
+    for task in sync_and_async_tasks(memory, fail, max_attempts=1):
         job = task.enqueue()
         memory.drain()
         [attempt] = job.attempts()
@@ -165,7 +165,7 @@ def test_around_sees_a_task_function_fail_that_returns_what_nobody_awaited(here:
 
 def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(memory: Rota) -> None:
     told: list[str] = []
-    for each in arounds("a", told):
+    for each in around_hooks("a", told):
         memory.around(each)
 
     @memory.on_success
@@ -173,7 +173,7 @@ def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(m
         await asyncio.sleep(0)
         told.append("success")
 
-    plain, coroutine = bodies(memory, lambda: told.append(said.get()))
+    plain, coroutine = sync_and_async_tasks(memory, lambda: told.append(said.get()))
 
     async def main() -> None:
         assert (work(memory, plain), work(memory, coroutine)) == ("succeeded", "succeeded")
@@ -209,7 +209,7 @@ def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reporte
     assert hooked_around.outer in [hook.function for hook in before]
 
 
-def test_a_hook_stays_the_function_that_it_is(memory: Rota) -> None:
+def test_a_hook_decorator_returns_the_function_unchanged(memory: Rota) -> None:
     def start(job: CurrentJob) -> str:
         return job.id
 
@@ -250,6 +250,6 @@ def awaited(job: CurrentJob) -> Awaitable[None] | None: ...
         ("around", "name", "is not a function"),
     ],
 )
-def test_what_cannot_be_called_as_such_a_hook_is_refused(memory: Rota, when: str, function: Any, why: str) -> None:
+def test_a_function_that_does_not_fit_its_hook_is_refused(memory: Rota, when: str, function: Any, why: str) -> None:
     with pytest.raises(ConfigError, match=why):
         getattr(memory, when)(function)

@@ -73,7 +73,7 @@ def test_coroutine_functions_are_run_to_their_end(app: Rota) -> None:
     assert job.result() == 3
 
 
-def test_inside_a_running_loop_too(app: Rota) -> None:
+def test_jobs_also_run_inside_a_running_loop(app: Rota) -> None:
     @app.task(name="add", keep_result=True)
     async def add(a: int, b: int) -> int:
         await asyncio.sleep(0)
@@ -115,7 +115,7 @@ async def _enqueue_inside(app: Rota) -> None:
     await job.arefresh()
 
 
-def test_a_drain_works_what_its_jobs_enqueue(app: Rota) -> None:
+def test_a_drain_runs_the_jobs_that_its_jobs_enqueue(app: Rota) -> None:
     @app.task(name="count")
     def count(down: int) -> None:
         if down:
@@ -164,7 +164,7 @@ def test_the_store_has_no_worker_left_afterwards(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_jobs_of_lost_workers_are_taken_back(clocked: Rota, clock: Clock, caplog: pytest.LogCaptureFixture) -> None:
+def test_jobs_of_lost_workers_are_rescued(clocked: Rota, clock: Clock, caplog: pytest.LogCaptureFixture) -> None:
     app = clocked
     app.task(name="t")(lambda: None)
     job = app.send("t")
@@ -222,7 +222,7 @@ def test_whatever_a_task_function_raises_is_a_failure(app: Rota, error: BaseExce
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_a_coroutine_function_behind_a_plain_function_fails_and_reports_what_to_do(app: Rota, work: Any) -> None:
+def test_a_coroutine_function_wrapped_in_a_sync_function_fails_with_advice(app: Rota, work: Any) -> None:
     app.task(name="t", max_attempts=1)(lambda *_: nothing())
     job = app.send("t")
     work(app)
@@ -284,7 +284,7 @@ def test_a_task_function_sees_a_context_of_its_own(app: Rota) -> None:
         current_job()
 
 
-def test_what_happened_is_logged_with_its_facts(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_outcomes_are_logged_with_their_fields(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     app.task(name="good")(lambda: None)
     app.send("good")
     app.named("bad").using(max_attempts=1).enqueue()

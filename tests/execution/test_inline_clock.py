@@ -68,7 +68,7 @@ def test_the_claims_own_lease_goes_by_the_stores_clock_too(app: Rota, days: int)
     assert (len(left), reaped) == (2, [])
 
 
-def test_a_drain_goes_along_with_a_clock_that_goes_on(store_url: str) -> None:
+def test_a_drain_follows_an_advancing_clock(store_url: str) -> None:
     with Rota(store_url, clock=lambda: datetime.now(UTC)) as app:
 
         @app.task(name="count")

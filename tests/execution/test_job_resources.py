@@ -13,7 +13,7 @@ import pytest
 from execution import hooked, job_resource_tasks
 from rota import Abandon, Blueprint, ConfigError, LeaseLost, ResourceError, Rota, Snooze, current_job
 from rota.admin.steps.waits import marks_of
-from support.hook_helpers import bodies, work
+from support.hook_helpers import sync_and_async_tasks, work
 from support.patience import PATIENCE
 from support.workers import eventually
 
@@ -275,7 +275,7 @@ def test_a_blueprint_can_declare_one(memory):
 
 def test_mistakes_are_named(memory):
     db, scopes = tracked(memory, [], is_async=True), []
-    plain, awaited = bodies(memory, db.get, max_attempts=1)
+    plain, awaited = sync_and_async_tasks(memory, db.get, max_attempts=1)
     assert "is async: make the task, step or hook an async function, and write `await" in work(memory, plain)
     assert "is async: write `await" in work(memory, awaited)
     assert "an async function" in work(memory, memory.task(name="t", max_attempts=1)(lambda: asyncio.run(db.aget())))
@@ -309,7 +309,7 @@ def test_wrap_jobs_takes_an_async_context(memory, is_async, fails):
 
     memory.wrap_jobs(transaction)
     memory.on_success(lambda job, result: seen.append(f"hook {session.get()}"))
-    task = bodies(memory, lambda: seen.append(session.get()), max_attempts=1)[is_async]
+    task = sync_and_async_tasks(memory, lambda: seen.append(session.get()), max_attempts=1)[is_async]
     assert work(memory, task) == ("failed: cannot commit" if fails else "succeeded")
     assert seen == (["open"] if fails else ["open", "commit", "hook open", "commit"])
 

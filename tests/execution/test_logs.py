@@ -81,7 +81,7 @@ def test_records_of_an_isolated_task_function_are_logged_by_its_worker(kept: Kep
     assert capfd.readouterr().err == "a fork says so itself\n"
 
 
-def test_what_a_record_reports_itself_stays(app: Rota, kept: Kept) -> None:
+def test_a_records_own_fields_are_not_overwritten(app: Rota, kept: Kept) -> None:
     @app.task(name="pack")
     def pack() -> None:
         logging.getLogger("shop").info("packing", extra={"queue": "at the till"})
@@ -126,7 +126,7 @@ def test_events_of_structlog_get_the_fields(app: Rota) -> None:
     assert add_job_fields(None, "info", {"event": "outside"}) == {"event": "outside"}
 
 
-def test_lines_of_json_have_them_too(app: Rota) -> None:
+def test_json_log_lines_have_the_job_fields(app: Rota) -> None:
     lines = []
 
     @app.task(name="pack", queue="mail")

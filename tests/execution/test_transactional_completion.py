@@ -115,7 +115,7 @@ def test_a_transaction_of_the_callers_own_may_be_committed_after_the_run(postgre
         assert app.store.lost(10, now=worker.lease_until).lost[0].id == undone.id
 
 
-def test_memory_has_no_connection_to_it() -> None:
+def test_the_memory_store_refuses_finish_within() -> None:
     with Rota("memory://") as app:
 
         @app.task(max_attempts=1)

@@ -1,4 +1,4 @@
-"""A store, a ledger and a fleet of processes for each fault; servers of their own for what ends a server."""
+"""A store, an execution log and a fleet of processes for each fault, and disposable servers that a test may kill."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def url(shared_url: str) -> str:
 
 
 @pytest.fixture
-def ledger(tmp_path: Path) -> Path:
+def execution_log(tmp_path: Path) -> Path:
     return tmp_path / "ledger"
 
 
@@ -40,8 +40,8 @@ def app(url: str) -> Iterator[Rota]:
 
 
 @pytest.fixture
-def fleet(tmp_path: Path, url: str, ledger: Path) -> Iterator[Fleet]:
-    fleet = Fleet(tmp_path, url, ledger)
+def fleet(tmp_path: Path, url: str, execution_log: Path) -> Iterator[Fleet]:
+    fleet = Fleet(tmp_path, url, execution_log)
     try:
         yield fleet
     finally:
@@ -49,7 +49,7 @@ def fleet(tmp_path: Path, url: str, ledger: Path) -> Iterator[Fleet]:
 
 
 @pytest.fixture
-def frail(tmp_path: Path) -> Iterator[PostgresServer]:
+def disposable_postgres(tmp_path: Path) -> Iterator[PostgresServer]:
     """A server that the test may stop and kill."""
     server = PostgresServer()
     try:
@@ -60,7 +60,7 @@ def frail(tmp_path: Path) -> Iterator[PostgresServer]:
 
 
 @pytest.fixture
-def frail_redis() -> Iterator[RedisServer]:
-    """The same of Redis."""
+def disposable_redis() -> Iterator[RedisServer]:
+    """A Redis server that the test may stop and kill."""
     with serving() as server:
         yield server

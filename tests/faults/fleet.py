@@ -31,7 +31,7 @@ class Program:
         self,
         log: Path,
         url: str,
-        ledger: Path,
+        execution_log: Path,
         module: str,
         *arguments: str,
         before: Sequence[str] = (),
@@ -41,7 +41,7 @@ class Program:
         self._log = log
         environment = os.environ | {
             "FAULT_URL": url,
-            "FAULT_LEDGER": str(ledger),
+            "FAULT_LEDGER": str(execution_log),
             "PYTHONPATH": os.pathsep.join([*map(str, packages), str(HERE), str(HERE.parent)]),
         }
         with log.open("ab") as output:
@@ -84,9 +84,9 @@ class Program:
 class Fleet:
     """Starts programs on one store and ends them all at the end."""
 
-    def __init__(self, folder: Path, url: str, ledger: Path) -> None:
+    def __init__(self, folder: Path, url: str, execution_log: Path) -> None:
         self.url = url
-        self.ledger = ledger
+        self.execution_log = execution_log
         self._folder = folder
         self._programs: list[Program] = []
 
@@ -100,7 +100,7 @@ class Fleet:
     ) -> Program:
         """Run a module beside this file, on the fleet's store or another, with these folders of packages before all others."""
         log = self._folder / f"{module}-{len(self._programs)}.log"
-        started = Program(log, url or self.url, self.ledger, module, *arguments, before=before, packages=packages)
+        started = Program(log, url or self.url, self.execution_log, module, *arguments, before=before, packages=packages)
         self._programs.append(started)
         return started
 

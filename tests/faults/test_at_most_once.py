@@ -24,31 +24,31 @@ def worker(fleet: Fleet, url: str = "", **options: Any) -> Program:
     return fleet.program("support.at_most_once_tasks", json.dumps({"poll": 0.2} | options), url=url)
 
 
-def start_counts(ledger: Path) -> Counter[str]:
-    return Counter(line.job for line in lines(ledger))
+def start_counts(execution_log: Path) -> Counter[str]:
+    return Counter(line.job for line in lines(execution_log))
 
 
 @pytest.mark.all_stores
 @pytest.mark.full(unless="sqlite")
-def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
-    jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(ledger), n == 300) for n in range(600)])
+def test_a_crash_fails_no_prefetched_job(app: Rota, fleet: Fleet, execution_log: Path) -> None:
+    jobs = app.named("one attempt").using(max_attempts=1).enqueue_many([(str(execution_log), n == 300) for n in range(600)])
     ids = [job.id for job in jobs]
     first = worker(fleet, concurrency=1)
     assert first.wait() != 0
     rescue(app, first)
     worker(fleet)
     eventually(lambda: all_final(app, ids))
-    assert start_counts(ledger) == dict.fromkeys(ids, 1)
+    assert start_counts(execution_log) == dict.fromkeys(ids, 1)
     assert str(jobs[300].refresh().row.reason).startswith("worker lost")
 
 
 @pytest.mark.parametrize("moved", [False, True])
 @pytest.mark.all_stores
 @pytest.mark.full(unless="False|sqlite")
-def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path, moved: bool) -> None:
-    job = app.send("thread", str(ledger), 600)
+def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path, moved: bool) -> None:
+    job = app.send("thread", str(execution_log), 600)
     first = worker(fleet)
-    eventually(lambda: starts(ledger))
+    eventually(lambda: starts(execution_log))
     first.kill()
     url = f"sqlite:///{tmp_path / 'moved.db'}" if moved else fleet.url
     if moved:
@@ -59,24 +59,26 @@ def test_a_killed_worker_fails_the_job(app: Rota, fleet: Fleet, ledger: Path, tm
     worker(fleet, url)
     with Rota(url) as other:
         failed = other.get(job.id).wait(60)
-    assert (failed.status, starts(ledger)) == (State.FAILED, 1)
+    assert (failed.status, starts(execution_log)) == (State.FAILED, 1)
     assert str(failed.row.reason).startswith("interrupted: worker lost")
 
 
-def test_crashes_of_postgres_repeat_no_job(frail: PostgresServer, tmp_path: Path, ledger: Path) -> None:
-    fleet = Fleet(tmp_path, frail.url(), ledger)
+def test_crashes_of_postgres_repeat_no_job(disposable_postgres: PostgresServer, tmp_path: Path, execution_log: Path) -> None:
+    fleet = Fleet(tmp_path, disposable_postgres.url(), execution_log)
     try:
         with Rota(fleet.url) as app:
             ids = [
-                job.id for task in ("thread", "coroutine") for job in app.named(task).enqueue_many([(str(ledger), 0.005)] * 300)
+                job.id
+                for task in ("thread", "coroutine")
+                for job in app.named(task).enqueue_many([(str(execution_log), 0.005)] * 300)
             ]
             for _ in range(2):
                 worker(fleet, lease=30)
             for count in (100, 250, 400):
-                eventually(lambda count=count: starts(ledger) >= count)
-                frail.restart("immediate")
+                eventually(lambda count=count: starts(execution_log) >= count)
+                disposable_postgres.restart("immediate")
             eventually(lambda: all_final(app, ids))
-            assert start_counts(ledger) == dict.fromkeys(ids, 1)
+            assert start_counts(execution_log) == dict.fromkeys(ids, 1)
             assert {row.state for row in rows_of(app, ids)} <= {State.SUCCEEDED, State.FAILED}
     finally:
         fleet.close()
@@ -84,12 +86,12 @@ def test_crashes_of_postgres_repeat_no_job(frail: PostgresServer, tmp_path: Path
 
 @pytest.mark.slow
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)
-def test_a_job_that_keeps_its_permit_until_the_exit_is_reported(app: Rota, fleet: Fleet, ledger: Path) -> None:
-    job = app.send("limited", str(ledger), 600)
+def test_a_job_that_keeps_its_permit_until_the_exit_is_reported(app: Rota, fleet: Fleet, execution_log: Path) -> None:
+    job = app.send("limited", str(execution_log), 600)
     stopped = fleet.program(
         "rota", "worker", "--app", "support.limited_once_tasks:app", "--shutdown-timeout", "0s", "--log-format", "json"
     )
-    eventually(lambda: starts(ledger))
+    eventually(lambda: starts(execution_log))
     stopped.send(signal.SIGTERM)
     assert stopped.wait() == 0
     assert job.refresh().status is State.FAILED

@@ -17,11 +17,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.mark.parametrize("shared_url", ["postgres", "redis"], indirect=True)
-def test_a_skewed_clock_starts_nothing_early_and_steals_no_job(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_skewed_clock_starts_nothing_early_and_steals_no_job(
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
+) -> None:
     go = tmp_path / "go"
     running = app.named("until").enqueue(str(go))
     fleet.worker(lease=30, concurrency=1)
-    eventually(lambda: starts(ledger, running.id) == 1)
+    eventually(lambda: starts(execution_log, running.id) == 1)
     fleet.worker(name="ahead", ahead=600, lease=1.0)
     fleet.worker(name="behind", ahead=-600, lease=1.0)
     later = app.named("quick").using(delay=300).enqueue()
@@ -33,7 +35,7 @@ def test_a_skewed_clock_starts_nothing_early_and_steals_no_job(app: Rota, fleet:
     # When both have renewed their lease for a second, they have looked for lost and for due jobs as well.
     eventually(lambda: all(leases(app)[name] > seen[name] + 1_000_000 for name in ("ahead", "behind")))
     assert (later.refresh().status, later.row.claim) == (State.SCHEDULED, 0)
-    assert (running.refresh().status, running.row.claim, starts(ledger, running.id)) == (State.RUNNING, 1, 1)
+    assert (running.refresh().status, running.row.claim, starts(execution_log, running.id)) == (State.RUNNING, 1, 1)
     go.touch()
     assert (running.wait(PATIENCE).status, running.attempt) == (State.SUCCEEDED, 1)
 

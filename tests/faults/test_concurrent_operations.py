@@ -31,7 +31,7 @@ CHANGED, *OTHERS = QUEUES = [f"q{number}" for number in range(5)]
 
 
 def test_due_jobs_inserts_purges_cancels_and_retries_in_bulk_go_together(
-    app: Rota, fleet: Fleet, postgres_server: PostgresServer, ledger: Path
+    app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     """No lock is waited for in a circle: Postgres would end one of those who wait, after a second, and say so in its log."""
     jobs = [
@@ -43,12 +43,12 @@ def test_due_jobs_inserts_purges_cancels_and_retries_in_bulk_go_together(
     said = log.stat().st_size
     for _ in range(WORKERS):
         fleet.worker(queues=QUEUES, lease=30, level="WARNING")
-    rounds(fleet.url, ledger, [insert_and_fail, purge, cancel, retry])
+    rounds(fleet.url, execution_log, [insert_and_fail, purge, cancel, retry])
     eventually(lambda: left(app, OTHERS) == 0, within=PATIENCE)
     app.change_all(Transition.RETRY, where("cancelled"))
     eventually(lambda: left(app, QUEUES) == 0, within=PATIENCE)
 
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert done.states == {State.SUCCEEDED: MANY}
     assert done.overlaps == []
     assert "deadlock" not in log.read_text()[said:]
@@ -62,7 +62,7 @@ LIMITED = ("pair", "shared one", "shared two", "tenant")
 @pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
 @pytest.mark.full
 def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
-    app: Rota, fleet: Fleet, postgres_server: PostgresServer, ledger: Path
+    app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     """Places are taken and given back by claims, ends, reaps and changes at once, each of several jobs and several rooms."""
     log = postgres_server.directory / "log"
@@ -80,11 +80,11 @@ def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
         rescue(own, victim)
         workers.append(fleet.program("fault_limited", options))
 
-    rounds(fleet.url, ledger, [cancel, retry, edit, delete, resize, pause, reap, kill], number=3, of=len(kept))
+    rounds(fleet.url, execution_log, [cancel, retry, edit, delete, resize, pause, reap, kill], number=3, of=len(kept))
     app.resume(CHANGED)
     eventually(lambda: retry(app) or left(app, QUEUES) == 0, within=PATIENCE)  # a lost one may be cancelled late
 
-    done = account(app, list(kept), ledger)
+    done = account(app, list(kept), execution_log)
     assert (done.states, done.overlaps) == ({State.SUCCEEDED: len(kept)}, [])
     assert {(room.running, room.held) for room in app.store.rooms()} <= {(0, 0)}
     assert "deadlock" not in log.read_text()[said:]
@@ -153,14 +153,14 @@ def left(app: Rota, queues: list[str]) -> int:
     return sum(count.jobs for count in app.stats().counts if count.queue in queues and count.state is not State.SUCCEEDED)
 
 
-def rounds(url: str, ledger: Path, doings: list[Callable[[Rota], object]], number: int = ROUNDS, of: int = MANY) -> None:
+def rounds(url: str, execution_log: Path, doings: list[Callable[[Rota], object]], number: int = ROUNDS, of: int = MANY) -> None:
     """Do each of these so many times, all at once, spread over the time that the jobs take."""
 
     def go_on(doing: Callable[[Rota], object]) -> None:
         with Rota(url) as app:
             for round_ in range(number):
                 begun = 1 + round_ * of // 2 // number
-                eventually(lambda begun=begun: starts(ledger) >= begun, within=PATIENCE)
+                eventually(lambda begun=begun: starts(execution_log) >= begun, within=PATIENCE)
                 doing(app)
 
     with ThreadPoolExecutor(len(doings)) as pool:

@@ -22,7 +22,7 @@ from rota.stores import open_store
 from rota.worker import Worker
 from rota.worker.dispatch import reconciler
 from support.fault_proxy import FaultProxy, Link
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.redis_servers import Sentinel, serving
 from support.stores import only_full, ready_url
@@ -71,7 +71,9 @@ def url(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[s
 def proxy(kind: str, url: str, request: pytest.FixtureRequest) -> Iterator[FaultProxy]:
     with ExitStack() as stack:
         if kind == "pgbouncer":
-            bouncer = stack.enter_context(bouncing(request.getfixturevalue("postgres_server").directory, default_pool_size=4))
+            bouncer = stack.enter_context(
+                running_pgbouncer(request.getfixturevalue("postgres_server").directory, default_pool_size=4)
+            )
             url = bouncer.url(schema=schema_of(url), pooler="true")
         yield stack.enter_context(FaultProxy.before(url))
 
@@ -308,7 +310,7 @@ def test_a_lock_wait_that_exhausts_the_pooler_is_logged_and_not_cut_short(
     url: str, postgres_server: PostgresServer, caplog: pytest.LogCaptureFixture
 ) -> None:
     with (
-        bouncing(postgres_server.directory, default_pool_size=1) as bouncer,
+        running_pgbouncer(postgres_server.directory, default_pool_size=1) as bouncer,
         Rota(bouncer.url(schema=schema_of(url)), reply_timeout=TIMEOUT) as app,
     ):
         app.stats()

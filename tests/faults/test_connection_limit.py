@@ -39,11 +39,11 @@ def small() -> Iterator[PostgresServer]:
 
 
 def test_workers_that_start_at_once_on_a_full_server_wait_and_then_share_it(
-    small: PostgresServer, tmp_path: Path, ledger: Path
+    small: PostgresServer, tmp_path: Path, execution_log: Path
 ) -> None:
     go = tmp_path / "go"
     with Rota(small.url(application_name="test")) as app, ExitStack() as others:
-        fleet = Fleet(tmp_path, small.url(), ledger)
+        fleet = Fleet(tmp_path, small.url(), execution_log)
         others.callback(fleet.close)
         jobs = app.named("until").enqueue_many([(str(go),)] * WORKERS * SLOTS)
         with ExitStack() as crowd:
@@ -53,16 +53,16 @@ def test_workers_that_start_at_once_on_a_full_server_wait_and_then_share_it(
             workers = [fleet.worker(concurrency=SLOTS, lease=30) for _ in range(WORKERS)]
             eventually(lambda: all("the store is unavailable" in worker.log for worker in workers))
             assert all(worker.alive for worker in workers)
-        eventually(lambda: starts(ledger) == WORKERS * SLOTS, within=PATIENCE)
+        eventually(lambda: starts(execution_log) == WORKERS * SLOTS, within=PATIENCE)
         assert sum(" rota: " in said for said in small.backends().values()) <= WORKERS * EACH
         go.touch()
         eventually(lambda: app.stats().states[State.SUCCEEDED] == len(jobs), within=PATIENCE)
-        done = account(app, [job.id for job in jobs], ledger)
+        done = account(app, [job.id for job in jobs], execution_log)
         assert (done.starts, done.repeated) == (len(jobs), {})
         assert "Traceback" not in fleet.logs()
 
 
-def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tmp_path: Path, ledger: Path) -> None:
+def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tmp_path: Path, execution_log: Path) -> None:
     """Each that works has all it needs, and each that waits has nothing; who goes is followed by one that waited."""
     room, waiting = 1, 4
     server = PostgresServer(max_connections=str(room * EACH + OWN))
@@ -70,12 +70,12 @@ def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tm
         end.callback(server.close)
         server.start()
         app = end.enter_context(Rota(server.url(application_name="test")))
-        fleet = Fleet(tmp_path, server.url(), ledger)
+        fleet = Fleet(tmp_path, server.url(), execution_log)
         end.callback(fleet.close)
         go = tmp_path / "go"
         jobs = app.named("until").enqueue_many([(str(go),)] * (room + waiting) * SLOTS)
         workers = [fleet.worker(concurrency=SLOTS, lease=30) for _ in range(room + waiting)]
-        eventually(lambda: starts(ledger) >= room * SLOTS, within=PATIENCE)
+        eventually(lambda: starts(execution_log) >= room * SLOTS, within=PATIENCE)
         eventually(lambda: any("has too many connections" in worker.log for worker in workers))
         eventually(lambda: all(worker.log for worker in workers))  # so that each is far enough to heed a signal
         assert all(worker.alive for worker in workers)
@@ -84,6 +84,6 @@ def test_more_workers_than_the_server_has_connections_do_not_block_each_other(tm
         for worker in workers:
             worker.send(signal.SIGTERM)
         assert [worker.wait() for worker in workers] == [0] * len(workers)
-        done = account(app, [job.id for job in jobs], ledger)
+        done = account(app, [job.id for job in jobs], execution_log)
         assert (done.starts, done.repeated) == (len(jobs), {})
         assert "Traceback" not in fleet.logs()

@@ -20,20 +20,20 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
-    frail: PostgresServer, tmp_path: Path, ledger: Path
+    disposable_postgres: PostgresServer, tmp_path: Path, execution_log: Path
 ) -> None:
-    with Rota(frail.url()) as app:
-        fleet = Fleet(tmp_path, frail.url(), ledger)
+    with Rota(disposable_postgres.url()) as app:
+        fleet = Fleet(tmp_path, disposable_postgres.url(), execution_log)
         try:
             web = fleet.program("fault_web")
             assert app.get(answer(web, "/enqueue")).wait(PATIENCE).status is State.SUCCEEDED
-            frail.stop("immediate")
+            disposable_postgres.stop("immediate")
             eventually(lambda: web.log.count("the store is unavailable") >= 3)
             assert answer(web, "/") == "here"
             with pytest.raises(HTTPError, match="503"):
                 answer(web, "/enqueue")
             assert answer(web, "/") == "here"
-            frail.start()
+            disposable_postgres.start()
             assert app.get(eventually(lambda: answer(web, "/enqueue"))).wait(PATIENCE).status is State.SUCCEEDED
             assert web.alive
         finally:

@@ -23,9 +23,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture
-def standby(frail: PostgresServer) -> Iterator[PostgresServer]:
-    """A server that follows `frail`."""
-    server = PostgresServer(frail)
+def standby(disposable_postgres: PostgresServer) -> Iterator[PostgresServer]:
+    """A server that follows `disposable_postgres`."""
+    server = PostgresServer(disposable_postgres)
     try:
         server.start()
         yield server
@@ -34,9 +34,9 @@ def standby(frail: PostgresServer) -> Iterator[PostgresServer]:
 
 
 @pytest.fixture
-def url(frail: PostgresServer, standby: PostgresServer) -> str:
+def url(disposable_postgres: PostgresServer, standby: PostgresServer) -> str:
     """With both hosts."""
-    return frail.url(host=f"{frail.directory},{standby.directory}")
+    return disposable_postgres.url(host=f"{disposable_postgres.directory},{standby.directory}")
 
 
 def catch_up(primary: PostgresServer, standby: PostgresServer) -> None:
@@ -48,22 +48,27 @@ def catch_up(primary: PostgresServer, standby: PostgresServer) -> None:
 
 @pytest.mark.parametrize("synchronous", [False, True], ids=["asynchronous", "synchronous"])
 def test_workers_go_on_at_the_standby_that_was_promoted(
-    app: Rota, fleet: Fleet, frail: PostgresServer, standby: PostgresServer, ledger: Path, synchronous: bool
+    app: Rota,
+    fleet: Fleet,
+    disposable_postgres: PostgresServer,
+    standby: PostgresServer,
+    execution_log: Path,
+    synchronous: bool,
 ) -> None:
     """What a primary had acknowledged and not yet passed on is lost with it: the last jobs, and none before one that is there.
 
     With synchronous replication none is. Claims wait for no standby, so a few jobs may be claimed once more.
     """
     if synchronous:
-        frail.set("synchronous_standby_names", "*")
+        disposable_postgres.set("synchronous_standby_names", "*")
     app.migrate()
     workers = [fleet.worker(lease=5, concurrency=4) for _ in range(2)]
     wait_until_joined(workers)
     enqueuer = fleet.program("fault_steady")
-    eventually(lambda: starts(ledger) > 150, within=PATIENCE)
+    eventually(lambda: starts(execution_log) > 150, within=PATIENCE)
     passed_on = {row.id for row in rows_of(app, enqueuer.log.split()[:-1]) if row.state.final}  # its last line may be half one
-    catch_up(frail, standby)
-    frail.kill()
+    catch_up(disposable_postgres, standby)
+    disposable_postgres.kill()
     with pytest.raises(StoreUnavailable):  # at once, although a standby is there
         app.named("quick").enqueue()
     eventually(lambda: "away" in enqueuer.log)
@@ -80,7 +85,7 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
     assert passed_on <= there
     kept = [job for job in ids if job in there]
     eventually(lambda: all(row.state.final for row in rows_of(app, kept)), within=PATIENCE)
-    done = account(app, kept, ledger, server_crashed=True)
+    done = account(app, kept, execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(kept)}
     assert passed_on.isdisjoint(done.repeated)
     for worker in workers:
@@ -90,47 +95,49 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
 
 
 def test_a_server_that_comes_back_as_a_standby_is_left(
-    app: Rota, fleet: Fleet, frail: PostgresServer, standby: PostgresServer, ledger: Path
+    app: Rota, fleet: Fleet, disposable_postgres: PostgresServer, standby: PostgresServer, execution_log: Path
 ) -> None:
     worker = fleet.worker(lease=30)
     before = app.named("quick").enqueue_many([()] * 20)
-    eventually(lambda: starts(ledger) == 20, within=PATIENCE)
+    eventually(lambda: starts(execution_log) == 20, within=PATIENCE)
     eventually(lambda: app.stats().states[State.SUCCEEDED] == 20)
-    frail.stop()
+    disposable_postgres.stop()
     standby.promote()
-    frail.follow(standby)
+    disposable_postgres.follow(standby)
     after = eventually(lambda: app.named("quick").enqueue_many([()] * 20))  # the first host answers, but is read-only
     eventually(lambda: app.stats().states[State.SUCCEEDED] == 40, within=PATIENCE)
-    assert account(app, [job.id for job in [*before, *after]], ledger).repeated == {}
-    with psycopg.connect(frail.url(), autocommit=True) as follower:
+    assert account(app, [job.id for job in [*before, *after]], execution_log).repeated == {}
+    with psycopg.connect(disposable_postgres.url(), autocommit=True) as follower:
         assert follower.execute("select pg_is_in_recovery()").fetchone() == (True,)
-    with Rota(frail.url()) as alone, pytest.raises(StoreUnavailable, match=r"is read-only.*list all hosts"):
+    with Rota(disposable_postgres.url()) as alone, pytest.raises(StoreUnavailable, match=r"is read-only.*list all hosts"):
         alone.named("quick").enqueue()
     worker.send(signal.SIGTERM)
     assert worker.wait() == 0
 
 
 def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
-    fleet: Fleet, frail: PostgresServer, ledger: Path, tmp_path: Path
+    fleet: Fleet, disposable_postgres: PostgresServer, execution_log: Path, tmp_path: Path
 ) -> None:
-    url = frail.url()
+    url = disposable_postgres.url()
     with Rota(url) as app:
         go = tmp_path / "go"
         long = app.named("until").enqueue(str(go))
         worker = fleet.program("fault_worker", json.dumps({"lease": 30, "poll": 0.5}), url=url)
-        eventually(lambda: starts(ledger) == 1)
-        clients = set(frail.backends())
-        frail.set("default_transaction_read_only", "on")
+        eventually(lambda: starts(execution_log) == 1)
+        clients = set(disposable_postgres.backends())
+        disposable_postgres.set("default_transaction_read_only", "on")
         eventually(lambda: "is read-only" in worker.log, within=PATIENCE)
         with pytest.raises(StoreUnavailable, match="is read-only"):
             app.named("quick").enqueue()
-        eventually(lambda: len(clients & set(frail.backends())) <= 1, within=PATIENCE)  # one that had nothing to write
+        eventually(
+            lambda: len(clients & set(disposable_postgres.backends())) <= 1, within=PATIENCE
+        )  # one that had nothing to write
         assert app.stats().states[State.RUNNING] == 1  # it is read all the same
         go.touch()
         with psycopg.connect(url, autocommit=True, options="-cdefault_transaction_read_only=off") as admin:
             admin.execute("alter system reset default_transaction_read_only")
             admin.execute("select pg_reload_conf()")
         assert long.wait(PATIENCE).status is State.SUCCEEDED
-        assert account(app, [long.id], ledger).starts == 1
+        assert account(app, [long.id], execution_log).starts == 1
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0

@@ -31,23 +31,23 @@ def finished(app: Rota) -> int:
 @pytest.mark.timeout(300)
 @pytest.mark.full(unless="postgres|redis")
 @pytest.mark.slow
-def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     chance = random.Random(2)
     jobs = []
     for _ in range(5):
-        goal = starts(ledger) + chance.randrange(60)
+        goal = starts(execution_log) + chance.randrange(60)
         jobs += app.named("nap").using(max_attempts=25).enqueue_many([(0.006,)] * 100)
         worker = fleet.worker()
-        eventually(lambda goal=goal: starts(ledger) > goal)
+        eventually(lambda goal=goal: starts(execution_log) > goal)
         worker.kill()
         rescue(app, worker)
     fleet.worker()
     eventually(lambda: finished(app) == len(jobs))
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert done.states == {State.SUCCEEDED: len(jobs)}
     assert done.overlaps == []
     # What a body began a second time had ended unrecorded, or was under way, in a process that was killed since.
-    by_process = Counter((line.job, line.pid) for line in lines(ledger) if line.word == "start")
+    by_process = Counter((line.job, line.pid) for line in lines(execution_log) if line.word == "start")
     assert set(by_process.values()) == {1}
     lost = Counter(
         {job.id: sum(attempt.outcome == "lost" for attempt in job.attempts()) for job in jobs if job.id in done.repeated}
@@ -58,7 +58,7 @@ def test_kills_under_load_lose_no_job(app: Rota, fleet: Fleet, ledger: Path) -> 
 @pytest.mark.timeout(300)
 @pytest.mark.full(unless="sqlite")
 @pytest.mark.slow
-def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
     harmless = app.named("quick").enqueue()
     for _ in range(3):
@@ -68,25 +68,27 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rot
     assert (deadly.status, deadly.attempt) == (State.FAILED, 3)
     assert "worker lost" in (deadly.reason or "")
     assert harmless.status is State.SUCCEEDED
-    assert starts(ledger, deadly.id) == 3
-    assert account(app, [deadly.id, harmless.id], ledger).overlaps == []
+    assert starts(execution_log, deadly.id) == 3
+    assert account(app, [deadly.id, harmless.id], execution_log).overlaps == []
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_worker_with_the_same_name_and_process_id_is_another(
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
+) -> None:
     """As a container has it that is started anew under the same host name, with its program as process 1."""
     namespace = PID_NAMESPACE if may_unshare() else ()  # without one, only the name is the same
     go = tmp_path / "go"
     job = app.named("until").enqueue(str(go))
     first = fleet.worker(name="pod-0", lease=SHORT_LEASE, before=namespace)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     first.kill()
     fleet.worker(name="pod-0", before=namespace)
-    eventually(lambda: starts(ledger) == 2)
+    eventually(lambda: starts(execution_log) == 2)
     go.touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
-    assert (job.attempt, starts(ledger)) == (2, 2)
+    assert (job.attempt, starts(execution_log)) == (2, 2)
     assert [attempt.outcome for attempt in job.attempts()] == ["lost"]
     eventually(lambda: len(app.workers()) == 1)
 
@@ -94,7 +96,7 @@ def test_a_worker_with_the_same_name_and_process_id_is_another(app: Rota, fleet:
 @pytest.mark.timeout(300)
 @pytest.mark.slow
 @pytest.mark.full(unless="postgres")
-def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     """One looks for lost jobs in a tight loop while two workers take a thousand."""
     jobs = app.named("quick").enqueue_many([()] * 1_000)
     ended = threading.Event()
@@ -114,7 +116,7 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
         ended.set()
         reaper.join()
     assert lost == []
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 1_000}, {})
     assert "ERROR" not in fleet.logs()
     assert "WARNING" not in fleet.logs()
@@ -123,12 +125,12 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
 @pytest.mark.timeout(300)
 @pytest.mark.slow
 def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     job = app.named("until_isolated").enqueue(str(tmp_path / "never"))
     worker = fleet.worker()
-    eventually(lambda: starts(ledger) == 1)
-    child = psutil.Process(lines(ledger)[0].pid)
+    eventually(lambda: starts(execution_log) == 1)
+    child = psutil.Process(lines(execution_log)[0].pid)
     worker.kill()
     child.wait(PATIENCE)
     assert job.refresh().status is State.RUNNING
@@ -136,16 +138,18 @@ def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
 
 @pytest.mark.timeout(300)
 @pytest.mark.all_stores
-def test_jobs_come_back_after_a_lease_however_long_they_may_take(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_jobs_come_back_after_a_lease_however_long_they_may_take(
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
+) -> None:
     """Until then the worker that holds them shows in the check."""
     go = tmp_path / "go"
     jobs = [app.named(task).enqueue(str(go)) for task in ("short_until", "long_until", "until")]
     first = fleet.worker(lease=SHORT_LEASE)
-    eventually(lambda: starts(ledger) == 3)
+    eventually(lambda: starts(execution_log) == 3)
     first.kill()
     eventually(lambda: [(problem.trouble, problem.jobs) for problem in app.check()] == [(ProblemKind.LEASE, 3)])
     fleet.worker()
-    eventually(lambda: starts(ledger) == 6)
+    eventually(lambda: starts(execution_log) == 6)
     go.touch()
     assert [(job.wait(PATIENCE).status, job.attempt) for job in jobs] == [(State.SUCCEEDED, 2)] * 3
     assert app.check() == []

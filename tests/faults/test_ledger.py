@@ -41,7 +41,7 @@ class Bank:
 
     def __init__(self, app: Rota, fleet: Fleet, data_url: str, seed: int = 0) -> None:
         self.app, self.fleet, self.data_url, self.random = app, fleet, data_url, random.Random(seed)
-        self.traps = fleet.ledger
+        self.traps = fleet.execution_log
         self.jobs: dict[str, Job[Any]] = {}
         """By entry."""
         self.stopped: set[str] = set()

@@ -57,8 +57,8 @@ class Trial:
 
     def __init__(self, folder: Path, url: str) -> None:
         self.app = Rota(url)
-        self.ledger = folder / "ledger"
-        self.fleet = Fleet(folder, url, self.ledger)
+        self.execution_log = folder / "ledger"
+        self.fleet = Fleet(folder, url, self.execution_log)
         self.ids: dict[str, str] = {}
         """The task of each job."""
         self.killed: dict[int, int] = {}
@@ -88,11 +88,11 @@ class Trial:
     def saturate(self) -> None:
         """Add jobs until each task has run again and each limit has been full again. A leaked permit would prevent that."""
         wait_until_joined(self.workers)
-        earlier = {(line.job, line.claim) for line in lines(self.ledger)}
+        earlier = {(line.job, line.claim) for line in lines(self.execution_log)}
 
         def is_saturated() -> bool:
             self.fill()
-            new = [line for line in lines(self.ledger) if (line.job, line.claim) not in earlier]
+            new = [line for line in lines(self.execution_log) if (line.job, line.claim) not in earlier]
             are_full = all(self.most_of(tasks, new) >= size for tasks, size in LIMITS.items())
             return are_full and {self.ids[line.job] for line in new} == set(TASKS)
 
@@ -103,7 +103,7 @@ class Trial:
 
     def kill(self) -> None:
         """Kill and replace the worker that last started a job under a concurrency limit."""
-        *_, last = (line for line in lines(self.ledger) if line.word == "start" and self.ids[line.job] != "spaced")
+        *_, last = (line for line in lines(self.execution_log) if line.word == "start" and self.ids[line.job] != "spaced")
         [victim] = [worker for worker in self.workers if worker.pid == last.pid]
         victim.kill()
         self.killed[victim.pid] = time.monotonic_ns()
@@ -115,10 +115,10 @@ class Trial:
 
     def judge(self) -> None:
         ids, store = self.ids, self.app.store
-        done = account(self.app, list(ids), self.ledger)
+        done = account(self.app, list(ids), self.execution_log)
         assert set(done.states) == {State.SUCCEEDED}
         assert done.overlaps == []
-        told = lines(self.ledger)
+        told = lines(self.execution_log)
         rows = {row.id: row for step in range(0, len(ids), 500) for row in store.get(list(ids)[step : step + 500])}
         assert {tasks: self.most_of(tasks, told) for tasks in LIMITS} == LIMITS
         for name in TENANTS:

@@ -46,9 +46,9 @@ def test_redis_loses_one_of_two_concurrent_steps() -> None:
 
 
 @pytest.mark.parametrize("within", [False, True], ids=["step", "step_within"])
-def test_a_standby_of_postgres_lacks_a_step(frail: PostgresServer, within: bool) -> None:
-    standby, seats = PostgresServer(frail), count(1)
-    url = frail.url(host=f"{frail.directory},{standby.directory}")
+def test_a_standby_of_postgres_lacks_a_step(disposable_postgres: PostgresServer, within: bool) -> None:
+    standby, seats = PostgresServer(disposable_postgres), count(1)
+    url = disposable_postgres.url(host=f"{disposable_postgres.directory},{standby.directory}")
 
     def reserve() -> int:
         if (seat := next(seats)) == 1:
@@ -67,7 +67,7 @@ def test_a_standby_of_postgres_lacks_a_step(frail: PostgresServer, within: bool)
                 with psycopg.connect(url, target_session_attrs="read-write") as connection:
                     seat = job.step_within(connection, "reserve", reserve) if within else job.step("reserve", reserve)
                 if seat == 1:
-                    frail.kill()
+                    disposable_postgres.kill()
                     standby.start()
                     standby.promote()
                 job.step("pay", lambda: seat)
@@ -84,11 +84,11 @@ def test_a_standby_of_postgres_lacks_a_step(frail: PostgresServer, within: bool)
 
 
 def test_a_crash_of_postgres_undoes_a_claim_and_the_earlier_run_ends_first(
-    frail: PostgresServer, caplog: pytest.LogCaptureFixture
+    disposable_postgres: PostgresServer, caplog: pytest.LogCaptureFixture
 ) -> None:
     ends = [threading.Event(), threading.Event()]
     claims: list[int] = []
-    with Rota(frail.url()) as app, frail.connect() as admin:
+    with Rota(disposable_postgres.url()) as app, disposable_postgres.connect() as admin:
         first = app.task(lambda: None, name="first")
 
         @app.task(keep_result=True)

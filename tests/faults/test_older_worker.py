@@ -41,7 +41,9 @@ def earlier(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.full
-def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, url: str, ledger: Path, earlier: Path) -> None:
+def test_it_exits_with_an_error_when_the_schema_becomes_too_new(
+    fleet: Fleet, url: str, execution_log: Path, earlier: Path
+) -> None:
     made = fleet.program("rota", "migrate", "--url", url, packages=[earlier])
     assert made.wait() == 0, made.log
     options = json.dumps({"lease": 15, "poll": 0.5, "concurrency": 4})
@@ -49,7 +51,7 @@ def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, ur
     pairs = fleet.program("fault_enqueuer", "2", "pair", packages=[earlier])
     free = fleet.program("fault_enqueuer", "120", "free", packages=[earlier])
     assert pairs.wait() == 0
-    eventually(lambda: lines(ledger), within=PATIENCE)
+    eventually(lambda: lines(execution_log), within=PATIENCE)
     with Rota(url) as app:
         assert any(not migration.older for migration in app.pending())
         app.migrate()
@@ -66,7 +68,7 @@ def test_it_exits_with_an_error_when_the_schema_becomes_too_new(fleet: Fleet, ur
         assert [note.outcome for id in ids for note in app.store.attempts(id) if note.outcome == "lost"] == []
     wait_until_joined([new])
     stop(new)
-    told = lines(ledger)
+    told = lines(execution_log)
     assert {line.job for line in told} == set(ids)
     assert most_at_once([line for line in told if line.job in {*sent(pairs), *ids[-20:]}]) <= 2
 
@@ -83,7 +85,7 @@ def sent(enqueuer: Program) -> list[str]:
 
 
 def test_on_a_newer_schema_it_works_if_compatible_and_otherwise_exits_with_an_error(
-    app: Rota, fleet: Fleet, url: str, ledger: Path
+    app: Rota, fleet: Fleet, url: str, execution_log: Path
 ) -> None:
     migrated(url, GO_ON)
     worker = fleet.worker()

@@ -24,7 +24,7 @@ pytestmark = pytest.mark.timeout(300)
 Server = PostgresServer | RedisServer
 
 
-@pytest.fixture(params=["frail", "frail_redis"], ids=["postgres", "redis"])
+@pytest.fixture(params=["disposable_postgres", "disposable_redis"], ids=["postgres", "redis"])
 def server(request: pytest.FixtureRequest) -> Server:
     found: Server = request.getfixturevalue(request.param)
     return found
@@ -37,23 +37,23 @@ def url(server: Server) -> str:
 
 @pytest.mark.slow(unless="redis")
 def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
-    app: Rota, fleet: Fleet, server: Server, ledger: Path
+    app: Rota, fleet: Fleet, server: Server, execution_log: Path
 ) -> None:
     ids = [job.id for job in app.named("cut").enqueue_many([(server.url(),)] * 10)]
     worker = fleet.worker(lease=30, concurrency=1)  # one after the other: a second body's own connection would be cut as well
     eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 10}, {})
     assert "its outcome is not recorded" not in worker.log
 
 
 @pytest.mark.full(unless="postgres")
 @pytest.mark.slow
-def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server, ledger: Path, tmp_path: Path) -> None:
+def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server, execution_log: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     busy_job = app.named("until").enqueue(str(go))
     busy = fleet.worker(lease=60, concurrency=1)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     waiting = app.named("quick").enqueue()
     idle, leaving = fleet.worker(lease=60), fleet.worker(lease=60, shutdown_timeout=2.0)
     assert waiting.wait(PATIENCE).status is State.SUCCEEDED
@@ -81,11 +81,11 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
 
     assert busy_job.wait(PATIENCE).status is State.SUCCEEDED
     more = app.named("auntil").enqueue(str(tmp_path / "never"))
-    eventually(lambda: starts(ledger) == 3)
+    eventually(lambda: starts(execution_log) == 3)
     more.cancel()  # which is heard, like all else
     assert more.wait(PATIENCE).status is State.CANCELLED
     assert ended([busy, idle])
-    done = account(app, [busy_job.id, waiting.id], ledger)
+    done = account(app, [busy_job.id, waiting.id], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 2}, {})
 
 

@@ -23,7 +23,7 @@ from rota.model import State
 from rota.stores.postgres.pipeline import EncodedCall, Pipeline
 from support.execution_log import account, most_at_once, starts
 from support.patience import PATIENCE
-from support.pgbouncer import Bouncer, bouncing
+from support.pgbouncer import Bouncer, running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -41,7 +41,7 @@ def statements() -> int:
 @pytest.fixture
 def bouncer(postgres_server: PostgresServer, statements: int) -> Iterator[Bouncer]:
     """With two connections to the server, for all."""
-    with bouncing(postgres_server.directory, default_pool_size=2, max_prepared_statements=statements) as bouncer:
+    with running_pgbouncer(postgres_server.directory, default_pool_size=2, max_prepared_statements=statements) as bouncer:
         yield bouncer
 
 
@@ -74,7 +74,7 @@ def left_behind(server: PostgresServer) -> list[tuple[object, ...]]:
 @pytest.mark.parametrize("schema", ["new"], indirect=True)
 @pytest.mark.full(unless="new-0")
 def test_workers_share_two_connections_under_limits(
-    app: Rota, fleet: Fleet, bouncer: Bouncer, postgres_server: PostgresServer, ledger: Path
+    app: Rota, fleet: Fleet, bouncer: Bouncer, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     fleet.command("migrate", app="fault_limited:app")
     workers = [fleet.program("fault_limited", LIMITED) for _ in range(3)]
@@ -84,7 +84,7 @@ def test_workers_share_two_connections_under_limits(
     jobs += app.named("tenant").enqueue_many([(name,) for name in "abcabcabc"])
     ids = [job.id for job in jobs]
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     assert {worker.pid for worker in app.workers()} == {worker.pid for worker in workers}
     stop(*workers)
@@ -95,12 +95,12 @@ def test_workers_share_two_connections_under_limits(
     assert 1 <= len(servers) <= 2
 
 
-def test_a_long_job_under_a_limit_of_one_runs_once(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_a_long_job_under_a_limit_of_one_runs_once(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     ids = [job.id for job in app.named("tenant").enqueue_many([("a",)] * 20)]
     workers = [fleet.program("fault_limited", LIMITED) for _ in range(2)]
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    assert most_at_once(ledger) == 1
-    assert account(app, ids, ledger).repeated == {}
+    assert most_at_once(execution_log) == 1
+    assert account(app, ids, execution_log).repeated == {}
     stop(*workers)
 
 
@@ -128,7 +128,7 @@ def test_an_unconfigured_pooler_is_detected(
 def test_a_session_pooler_only_needs_the_option(postgres_server: PostgresServer, schema: str) -> None:
     """A worker is woken through it as on a direct connection."""
     ran = threading.Event()
-    with bouncing(postgres_server.directory, pool_mode="session") as bouncer:
+    with running_pgbouncer(postgres_server.directory, pool_mode="session") as bouncer:
         url = bouncer.url(schema=schema, pooler="false")
         with Rota(url) as app, Rota(url) as other:
             app.task(ran.set, name="ring")
@@ -196,7 +196,7 @@ def test_the_commands_go_through(url: str, app: Rota, postgres_server: PostgresS
     assert left_behind(postgres_server) == []
 
 
-def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     ids = [job.id for job in app.named("pair").enqueue_many([()] * 30)]
     frozen = fleet.program("fault_frozen", LIMITED)
     eventually(lambda: psutil.Process(frozen.pid).status() == psutil.STATUS_STOPPED, within=PATIENCE)
@@ -208,35 +208,37 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet:
     assert more.wait(PATIENCE).status is State.SUCCEEDED
     stop(frozen)
     assert "the store is unavailable" in frozen.log  # its transaction was over
-    assert account(app, [*ids, more.id], ledger).repeated == {}
+    assert account(app, [*ids, more.id], execution_log).repeated == {}
 
 
 @pytest.mark.full
-def test_a_pooler_that_is_restarted_under_load_costs_nothing(app: Rota, fleet: Fleet, bouncer: Bouncer, ledger: Path) -> None:
+def test_a_pooler_that_is_restarted_under_load_costs_nothing(
+    app: Rota, fleet: Fleet, bouncer: Bouncer, execution_log: Path
+) -> None:
     ids = [job.id for task in ("pair", "shared one", "free") for job in app.named(task).enqueue_many([()] * 70)]
     workers = [fleet.program("fault_limited", LIMITED) for _ in range(2)]
     for step in range(4):
-        begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) >= min(begun + 40, len(ids)), within=PATIENCE)
+        begun = starts(execution_log)
+        eventually(lambda begun=begun: starts(execution_log) >= min(begun + 40, len(ids)), within=PATIENCE)
         if step % 2:
             bouncer.kill()
             bouncer.start()
         else:
             bouncer.say("reconnect")
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     stop(*workers)
     assert "Traceback" not in fleet.logs()
 
 
 def test_a_connection_lost_as_a_task_function_returns_does_not_lose_its_outcome(
-    app: Rota, fleet: Fleet, postgres_server: PostgresServer, ledger: Path
+    app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     jobs = app.named("cut").enqueue_many([(postgres_server.url(),)] * 5)
     worker = fleet.worker(lease=30, concurrency=1)
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(jobs), within=PATIENCE)  # this app is cut off as well
-    assert account(app, [job.id for job in jobs], ledger).repeated == {}
+    assert account(app, [job.id for job in jobs], execution_log).repeated == {}
     stop(worker)
 
 

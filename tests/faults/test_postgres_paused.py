@@ -22,14 +22,14 @@ ENQUEUES: dict[str, Callable[[Rota], object]] = {
 
 @pytest.mark.parametrize("way", ENQUEUES)
 def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_goes_on(
-    frail: PostgresServer, way: str
+    disposable_postgres: PostgresServer, way: str
 ) -> None:
-    with Rota(frail.url(connect_timeout="2"), reply_timeout=4) as app:
+    with Rota(disposable_postgres.url(connect_timeout="2"), reply_timeout=4) as app:
 
         @app.task(name="note")
         def note(text: str) -> None: ...
 
         ENQUEUES[way](app)
-        with frail.paused(), pytest.raises(StoreUnavailable, match="is not responding"):
+        with disposable_postgres.paused(), pytest.raises(StoreUnavailable, match="is not responding"):
             ENQUEUES[way](app)
         assert note.enqueue("").status is State.QUEUED

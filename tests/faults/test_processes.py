@@ -34,7 +34,7 @@ def test_parent_and_child_both_enqueue_after_a_fork(app: Rota, fleet: Fleet) -> 
 
 @pytest.mark.parametrize(("task", "kin"), [("split", "nap"), ("asplit", "anap"), ("split_isolated", "hog_isolated")])
 def test_a_task_function_that_comes_back_in_its_fork_too_leaves_no_second_worker(
-    app: Rota, fleet: Fleet, ledger: Path, task: str, kin: str
+    app: Rota, fleet: Fleet, execution_log: Path, task: str, kin: str
 ) -> None:
     """It would take jobs out of pipes and off loops that it shares with the worker, and outlive that."""
     worker = fleet.worker(concurrency=1)
@@ -45,7 +45,7 @@ def test_a_task_function_that_comes_back_in_its_fork_too_leaves_no_second_worker
     assert "forked, and the child returned from the task" in worker.log
     jobs = app.named(kin).enqueue_many([(0.0,)] * 20)
     eventually(lambda: all(row.state.final for row in app.store.get([job.id for job in jobs])), within=PATIENCE)
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 20}, {})
     assert app.store.attempts(forked.id) == []
     worker.send(signal.SIGTERM)
@@ -60,7 +60,7 @@ def ended(pid: int) -> bool:
         return True
 
 
-def test_a_worker_runs_on_a_system_without_the_signals_of_unix(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_a_worker_runs_on_a_system_without_the_signals_of_unix(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     worker = fleet.worker(without=UNIX_ONLY, shutdown_timeout=0.1)
     jobs = [app.named(task).enqueue(0.1) for task in ("nap", "anap", "hog_isolated")]
     overrun = app.named("limited").using(max_attempts=1).enqueue(600.0)
@@ -68,7 +68,7 @@ def test_a_worker_runs_on_a_system_without_the_signals_of_unix(app: Rota, fleet:
     eventually(lambda: overrun.refresh().status is State.FAILED)
     worker.send(signal.SIGINT)
     assert worker.wait() == 0, worker.log
-    account(app, [*(job.id for job in jobs), overrun.id], ledger)
+    account(app, [*(job.id for job in jobs), overrun.id], execution_log)
 
 
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)

@@ -17,7 +17,7 @@ from fleet import Fleet, Program
 from released import LAST
 from released.sources import unpack
 from rota import Rota
-from support.workers import eventually, grown
+from support.workers import eventually, wait_for_count
 
 pytestmark = [pytest.mark.all_stores, pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -32,7 +32,7 @@ def app(url: str) -> Iterator[Rota]:
 
 
 def events(fleet: Fleet, *names: str, by: Program | None = None) -> list[tuple[float, str]]:
-    lines = fleet.ledger.read_text().split("\n")[:-1] if fleet.ledger.exists() else []
+    lines = fleet.execution_log.read_text().split("\n")[:-1] if fleet.execution_log.exists() else []
     rows = (line.split() for line in lines)
     return sorted((float(at), name) for at, pid, name in rows if name in names and (by is None or int(pid) == by.pid))
 
@@ -53,7 +53,7 @@ def test_workers_of_the_last_release_share_a_rate_with_new_ones(app: Rota, fleet
     eventually(lambda: len(app.store.workers()) == 3, within=60)
     due = time.monotonic() + 1
     app.named("paced").using(delay=1).enqueue_many([()] * 500)
-    grown(lambda: len(events(fleet, "start")), 520)
+    wait_for_count(lambda: len(events(fleet, "start")), 520)
     assert len(events(fleet, "start")) == 520
     assert old.alive
     assert [number for number, (at, _) in enumerate(events(fleet, "start")[20:]) if at < due + number / RATE] == []

@@ -44,9 +44,9 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
     ids = [*(job.id for job in (*pairs, *tenants, *spaced)), *late]
     eventually(lambda: all(row.state.final for row in rows_of(app, ids)), within=PATIENCE)
 
-    done = account(app, ids, fleet.ledger, server_crashed=True)  # what bodies tell of the time of day is wrong
+    done = account(app, ids, fleet.execution_log, server_crashed=True)  # what bodies tell of the time of day is wrong
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
-    told = lines(fleet.ledger)
+    told = lines(fleet.execution_log)
     wrong = {line.pid: round((line.wall / 1e6 - time.time()) / HOUR) for line in told}
     assert wrong == dict(zip([worker.pid for worker in workers], WRONG, strict=True))
     assert most_of(fleet, [job.id for job in pairs]) == 2
@@ -96,7 +96,7 @@ def started(fleet: Fleet, wrong: int) -> Program:
 
 def most_of(fleet: Fleet, ids: list[str]) -> int:
     """How many of these ran at once, at most."""
-    some = fleet.ledger.with_name("some")
+    some = fleet.execution_log.with_name("some")
     wanted = set(ids)
-    some.write_text("".join(f"{text}\n" for text in fleet.ledger.read_text().splitlines() if text.split()[1] in wanted))
+    some.write_text("".join(f"{text}\n" for text in fleet.execution_log.read_text().splitlines() if text.split()[1] in wanted))
     return most_at_once(some)

@@ -60,9 +60,9 @@ def url(cluster: RedisCluster, prefix: str) -> str:
 class Load:
     """Enqueues jobs that run at once, and scheduled jobs that compete for a few unique keys."""
 
-    def __init__(self, app: Rota, ledger: Path) -> None:
+    def __init__(self, app: Rota, execution_log: Path) -> None:
         self.app = app
-        self.ledger = ledger
+        self.execution_log = execution_log
         self.accepted: list[str] = []
         self.refused: list[int] = []
         """For each refusal, how many jobs had been accepted before it."""
@@ -81,8 +81,8 @@ class Load:
 
     def flows(self) -> None:
         """Wait until more jobs have been accepted and have run."""
-        accepted, started = len(self.accepted), starts(self.ledger)
-        eventually(lambda: len(self.accepted) > accepted + 50 and starts(self.ledger) > started + 50)
+        accepted, started = len(self.accepted), starts(self.execution_log)
+        eventually(lambda: len(self.accepted) > accepted + 50 and starts(self.execution_log) > started + 50)
 
 
 @contextmanager
@@ -90,7 +90,7 @@ def loaded(app: Rota, fleet: Fleet, lease: float = 30) -> Iterator[Load]:
     """Two workers under load. Afterwards, no key is duplicated and both workers are still running."""
     workers = [fleet.worker(lease=lease) for _ in range(2)]
     eventually(lambda: len(app.workers()) == len(workers))
-    load = Load(app, fleet.ledger)
+    load = Load(app, fleet.execution_log)
     with ThreadPoolExecutor(1) as pool:
         running = pool.submit(load.run)
         try:
@@ -107,7 +107,7 @@ def loaded(app: Rota, fleet: Fleet, lease: float = 30) -> Iterator[Load]:
 
 
 def assert_each_ran_once(load: Load) -> None:
-    done = account(load.app, load.accepted, load.ledger)
+    done = account(load.app, load.accepted, load.execution_log)
     assert (done.states, done.repeated, load.refused) == ({State.SUCCEEDED: len(load.accepted)}, {}, [])
 
 
@@ -128,7 +128,7 @@ def test_a_migration_that_outlasts_the_leases_loses_repeats_and_refuses_nothing(
 ) -> None:
     with loaded(app, fleet, lease=2) as load:
         long = [app.send("until", str(tmp_path / "go")).id for _ in range(2)]
-        eventually(lambda: all(starts(fleet.ledger, id) for id in long))
+        eventually(lambda: all(starts(fleet.execution_log, id) for id in long))
         with cluster.migrating(prefix):
             time.sleep(2.5)
         load.flows()
@@ -160,7 +160,7 @@ def test_a_killed_primary_loses_only_its_last_jobs(cluster: RedisCluster, prefix
         kept = {row.id for row in rows_of(app, load.accepted)}
         lost = [number for number, id in enumerate(load.accepted) if id not in kept]
         assert lost == list(range(before - len(lost), before))
-        assert account(app, list(kept), fleet.ledger, server_crashed=True).states == {State.SUCCEEDED: len(kept)}
+        assert account(app, list(kept), fleet.execution_log, server_crashed=True).states == {State.SUCCEEDED: len(kept)}
     finally:
         primary.start()
         cluster.settle()

@@ -25,7 +25,7 @@ IN_ALL = MOST + 3 * OF_A_WORKER
 
 
 @pytest.fixture
-def frail() -> Iterator[RedisServer]:
+def disposable_redis() -> Iterator[RedisServer]:
     with serving(appendonly="no") as server:
         yield server
 
@@ -49,9 +49,9 @@ def watched(server: RedisServer) -> Iterator[list[int]]:
         watcher.join()
 
 
-def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_workers(frail: RedisServer) -> None:
-    assert frail.clients() == {}
-    with Rota(frail.url()) as app:
+def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_workers(disposable_redis: RedisServer) -> None:
+    assert disposable_redis.clients() == {}
+    with Rota(disposable_redis.url()) as app:
 
         @app.task
         def plain(number: int) -> None: ...
@@ -69,7 +69,7 @@ def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_worke
             return [job.wait(60).id for job in jobs]
 
         with (
-            watched(frail) as seen,
+            watched(disposable_redis) as seen,
             working(app, concurrency=16),
             working(app),
             working(app),
@@ -79,35 +79,41 @@ def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_worke
             ids = asyncio.run(enqueue_and_look())
             ids += [id for each in waiting for id in each]
             eventually(lambda: app.stats().states[State.SUCCEEDED] == THREADS * EACH + COROUTINES)
-            eventually(lambda: len(frail.clients()) <= IN_ALL)
+            eventually(lambda: len(disposable_redis.clients()) <= IN_ALL)
         assert len(set(ids)) == THREADS * EACH + COROUTINES
         assert 3 * FEWEST <= max(seen) <= IN_ALL
-        eventually(lambda: len(frail.clients()) <= MOST)
-    eventually(lambda: frail.clients() == {})
+        eventually(lambda: len(disposable_redis.clients()) <= MOST)
+    eventually(lambda: disposable_redis.clients() == {})
 
 
-def test_an_idle_worker_holds_three_to_six_and_one_app_that_enqueues_from_one_thread_another(frail: RedisServer) -> None:
-    with Rota(frail.url()) as app:
+def test_an_idle_worker_holds_three_to_six_and_one_app_that_enqueues_from_one_thread_another(
+    disposable_redis: RedisServer,
+) -> None:
+    with Rota(disposable_redis.url()) as app:
 
         @app.task
         def plain() -> None: ...
 
         plain.enqueue()
-        assert len(frail.clients()) == 1
+        assert len(disposable_redis.clients()) == 1
         with working(app, concurrency=100):
             eventually(lambda: app.stats().states[State.SUCCEEDED] == 1)
-            eventually(lambda: len(frail.clients()) >= 1 + FEWEST)
-            assert len(frail.clients()) <= 1 + OF_A_WORKER
-    eventually(lambda: frail.clients() == {})
+            eventually(lambda: len(disposable_redis.clients()) >= 1 + FEWEST)
+            assert len(disposable_redis.clients()) <= 1 + OF_A_WORKER
+    eventually(lambda: disposable_redis.clients() == {})
 
 
-def test_each_size_that_is_set_holds(frail: RedisServer) -> None:
+def test_each_size_that_is_set_holds(disposable_redis: RedisServer) -> None:
     """Also for apps that are opened and closed again and again."""
     for most in (1, 2, 7):
-        with Rota(frail.url(), max_size=most) as app, watched(frail) as seen, ThreadPoolExecutor(30) as pool:
+        with (
+            Rota(disposable_redis.url(), max_size=most) as app,
+            watched(disposable_redis) as seen,
+            ThreadPoolExecutor(30) as pool,
+        ):
             list(pool.map(lambda _, app=app: app.named("plain").enqueue(), range(300)))
             eventually(lambda seen=seen: max(seen))
         assert max(seen) <= most
-        eventually(lambda: frail.clients() == {})
-    with frail.client() as client:
+        eventually(lambda: disposable_redis.clients() == {})
+    with disposable_redis.client() as client:
         assert client.zcard("{rota}:all") == 900

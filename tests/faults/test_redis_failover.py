@@ -53,7 +53,7 @@ def url(sentinel: Sentinel) -> str:
 
 
 def test_workers_go_on_at_the_replica_that_took_over(
-    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, ledger: Path
+    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, execution_log: Path
 ) -> None:
     """What a primary had acknowledged and not yet passed on is lost with it: the last jobs, and none before one that is there.
 
@@ -62,7 +62,7 @@ def test_workers_go_on_at_the_replica_that_took_over(
     workers = [fleet.worker(lease=5, concurrency=4) for _ in range(2)]
     wait_until_joined(workers)
     enqueuer = fleet.program("fault_steady")
-    eventually(lambda: starts(ledger) > 150, within=PATIENCE)
+    eventually(lambda: starts(execution_log) > 150, within=PATIENCE)
     primary.kill()
     with sentinel.client() as admin:
         admin.execute_command("SENTINEL SET", sentinel.name, "down-after-milliseconds", 2_000)
@@ -79,7 +79,7 @@ def test_workers_go_on_at_the_replica_that_took_over(
     assert lost == list(range(acknowledged - len(lost), acknowledged))  # the last of those that the first one took
     kept = [job for job in ids if job in there]
     eventually(lambda: all(row.state.final for row in rows_of(app, kept)), within=PATIENCE)
-    done = account(app, kept, ledger, server_crashed=True)
+    done = account(app, kept, execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(kept)}
     assert set(done.repeated.values()) <= {2}
     for worker in workers:
@@ -90,19 +90,19 @@ def test_workers_go_on_at_the_replica_that_took_over(
 
 @pytest.mark.full
 def test_workers_follow_a_switch_that_somebody_asked_for(
-    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, ledger: Path
+    app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, execution_log: Path
 ) -> None:
     """The first one is there all the time, and comes to be the other's replica: what it took in between is forgotten."""
     ids = [job.id for job in app.named("nap").enqueue_many([(0.04,)] * 400)]
     worker = fleet.worker(lease=30, concurrency=5)
-    eventually(lambda: starts(ledger) > 25)
+    eventually(lambda: starts(execution_log) > 25)
     with sentinel.client() as admin:
         admin.execute_command("SENTINEL FAILOVER", sentinel.name)
     eventually(lambda: primary.info("replication")["role"] == "slave", within=PATIENCE)
     more = eventually(lambda: app.named("nap").enqueue_many([(0.01,)] * 20))
     ids += [job.id for job in more]
     eventually(lambda: all(row.state.final for row in rows_of(app, ids)), within=PATIENCE)
-    done = account(app, ids, ledger, server_crashed=True)
+    done = account(app, ids, execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(ids)}
     assert set(done.repeated.values()) <= {2}
     assert replica.info("replication")["role"] == "master"
@@ -112,7 +112,7 @@ def test_workers_follow_a_switch_that_somebody_asked_for(
 
 
 def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
-    fleet: Fleet, primary: RedisServer, replica: RedisServer, ledger: Path, tmp_path: Path
+    fleet: Fleet, primary: RedisServer, replica: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     url = primary.url()
     with Rota(url) as app:
@@ -122,7 +122,7 @@ def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
             fleet.program("fault_worker", json.dumps({"lease": 30, "poll": 0.5, "concurrency": slots}), url=url)
             for slots in (1, 4)
         )
-        eventually(lambda: starts(ledger) == 1 and len(app.workers()) == 2)
+        eventually(lambda: starts(execution_log) == 1 and len(app.workers()) == 2)
         replica.promote()
         primary.follow(replica)
         for worker in (busy, idle):
@@ -134,7 +134,7 @@ def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
         primary.promote()
         assert long.wait(PATIENCE).status is State.SUCCEEDED
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        assert account(app, [long.id], ledger).repeated == {}
+        assert account(app, [long.id], execution_log).repeated == {}
         for worker in (busy, idle):
             worker.send(signal.SIGTERM)
             assert worker.wait() == 0

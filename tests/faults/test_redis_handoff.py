@@ -22,8 +22,8 @@ Harm = Callable[[RedisServer], object]
 
 
 @pytest.fixture
-def url(frail_redis: RedisServer) -> str:
-    return frail_redis.url()
+def url(disposable_redis: RedisServer) -> str:
+    return disposable_redis.url()
 
 
 def crash(server: RedisServer) -> None:
@@ -43,32 +43,32 @@ def asleep(server: RedisServer, workers: int) -> None:
 
 @pytest.mark.parametrize("harm", [cut_off, crash])
 def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, harm: Harm
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, harm: Harm
 ) -> None:
     workers = [fleet.worker(lease=600, poll=600) for _ in range(2)]
-    asleep(frail_redis, 2)
+    asleep(disposable_redis, 2)
     enqueuer = fleet.program("fault_steady")
-    eventually(lambda: starts(ledger) > 50)
-    harm(frail_redis)
-    begun = starts(ledger)
-    eventually(lambda: starts(ledger) > begun + 50)
+    eventually(lambda: starts(execution_log) > 50)
+    harm(disposable_redis)
+    begun = starts(execution_log)
+    eventually(lambda: starts(execution_log) > begun + 50)
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
     ids = [line for line in enqueuer.log.split() if line != "away"]
     eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
 
 def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one_is_lost(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     frozen = fleet.worker(lease=SHORT_LEASE, poll=600)
-    asleep(frail_redis, 1)  # so that the other worker watches its lease from the start
+    asleep(disposable_redis, 1)  # so that the other worker watches its lease from the start
     other = fleet.worker(poll=600)
-    asleep(frail_redis, 2)
+    asleep(disposable_redis, 2)
     frozen.send(signal.SIGSTOP)
     ids = [app.named("quick").enqueue().id for _ in range(10)]
     eventually(lambda: all_final(app, ids))
@@ -76,20 +76,20 @@ def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one
     eventually(lambda: "lease was lost" in frozen.log)
     more = [app.named("quick").enqueue().id for _ in range(10)]
     eventually(lambda: all_final(app, more))
-    done = account(app, [*ids, *more], ledger)
+    done = account(app, [*ids, *more], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 20}, {})
     assert ended([frozen, other])
 
 
 def test_a_lone_job_does_not_wait_for_a_worker_that_is_being_stopped(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     """It had offered to run what comes next, and waits for its last body now."""
     go = tmp_path / "go"
     long = app.named("until").enqueue(str(go))
     stopped = fleet.worker(lease=600, poll=600, shutdown_timeout=600)
-    with frail_redis.client() as keys:
-        eventually(lambda: starts(ledger) == 1 and keys.hlen("{rota}:offers") == 1)
+    with disposable_redis.client() as keys:
+        eventually(lambda: starts(execution_log) == 1 and keys.hlen("{rota}:offers") == 1)
         stopped.send(signal.SIGTERM)
         eventually(lambda: "stopping" in stopped.log)
         jobs = [app.named("quick").enqueue() for _ in range(3)]

@@ -31,20 +31,20 @@ BUSY = 300
 
 
 @pytest.fixture
-def frail() -> Iterator[RedisServer]:
+def disposable_redis() -> Iterator[RedisServer]:
     """A server in which the test may delete what it likes."""
     with serving(appendonly="no") as server:
         yield server
 
 
 @pytest.fixture
-def url(frail: RedisServer) -> str:
-    return frail.url()
+def url(disposable_redis: RedisServer) -> str:
+    return disposable_redis.url()
 
 
 @pytest.fixture
-def keys(frail: RedisServer) -> Iterator[Redis]:
-    with frail.client() as client:
+def keys(disposable_redis: RedisServer) -> Iterator[Redis]:
+    with disposable_redis.client() as client:
         yield client
 
 
@@ -73,7 +73,7 @@ def ids_of(jobs: list[Job[object]]) -> list[str]:
 
 
 def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_other_from_its_end(
-    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, tmp_path: Path
 ) -> None:
     """The waiting of those who wait for such a job ends."""
     go = tmp_path / "go"
@@ -88,7 +88,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     limited = fleet.program("fault_limited", json.dumps({"lease": 30, "poll": 0.5, "queues": ["limited"], "concurrency": 4}))
     held = app.named("pair").using(queue="limited", max_attempts=50).enqueue_many([(str(go),)] * 2 * EACH)
     busy = app.named("nap").enqueue_many([(0.001,)] * BUSY)
-    eventually(lambda: starts(fleet.ledger) > 4 * EACH, within=PATIENCE)
+    eventually(lambda: starts(fleet.execution_log) > 4 * EACH, within=PATIENCE)
     eventually(lambda: len(app.store.find(Filter((State.HELD,)), 1_000)) > EACH, within=PATIENCE)
 
     still_held = [row.id for row in app.store.find(Filter((State.HELD,)), EACH)]
@@ -107,7 +107,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     helper = fleet.worker(lease=30, queues=["aside"])
     left = [id for job in (*done, *running, *scheduled, *aside, *held, *busy, *more) if (id := job.id) not in set(gone)]
     eventually(lambda: len(app.store.get(left[:500])) == 500 and all_final(app, left), within=PATIENCE)
-    found = account(app, left, fleet.ledger)
+    found = account(app, left, fleet.execution_log)
     assert (found.states, found.repeated) == ({State.SUCCEEDED: len(left)}, {})
 
     mend(app)
@@ -125,7 +125,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
 )
 @pytest.mark.full(unless="default|leases|running")
 def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
-    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     long = app.named("until").using(max_attempts=9).enqueue(str(go))
@@ -133,7 +133,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
     late = app.named("quick").using(delay=2.0, max_attempts=9).enqueue_many([()] * 50)
     keyed = [app.named("quick").using(key=f"{number}", delay=1.0).enqueue() for number in range(20)]
     workers = [fleet.worker(lease=SHORT_LEASE, poll=0.5) for _ in range(2)]
-    eventually(lambda: starts(fleet.ledger) > 50, within=PATIENCE)
+    eventually(lambda: starts(fleet.execution_log) > 50, within=PATIENCE)
     if name == "running":
         eventually(lambda: sum(keys.delete(f"{{rota}}:running:{worker.id}") for worker in app.workers()))
     else:
@@ -141,7 +141,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
     go.touch()
     ids = ids_of([long, *jobs, *late, *keyed])
     eventually(lambda: mend(app) or all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, fleet.ledger, server_crashed=True)
+    done = account(app, ids, fleet.execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(ids)}
     eventually(lambda: mend(app) or numbers(app) == there(app))
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
@@ -154,17 +154,17 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
 @pytest.mark.parametrize("name", ["room:concurrency of pair\0", "rooms", "held", "holding", "looks:concurrency of pair"])
 @pytest.mark.full(unless="^room:")
 def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
-    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, name: str, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     jobs = app.named("pair").using(max_attempts=50).enqueue_many([()] * 30 + [(str(go),)] * 70)
     options = json.dumps({"lease": 30, "poll": 0.5, "concurrency": 4})
     workers = [fleet.program("fault_limited", options) for _ in range(2)]
-    eventually(lambda: starts(fleet.ledger) > 20, within=PATIENCE)
+    eventually(lambda: starts(fleet.execution_log) > 20, within=PATIENCE)
     eventually(lambda: keys.delete(f"{{rota}}:{name}"))
     go.touch()
     eventually(lambda: mend(app) or all_final(app, ids_of(jobs)), within=PATIENCE)
-    done = account(app, ids_of(jobs), fleet.ledger)
+    done = account(app, ids_of(jobs), fleet.execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(jobs)}, {})
     mend(app)
     assert app.limits() == []
@@ -174,12 +174,12 @@ def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
 
 
 def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_from_then(
-    app: Rota, fleet: Fleet, frail: RedisServer, keys: Redis, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     long = app.named("until").enqueue(str(go))
     busy = fleet.worker(lease=3, concurrency=1)
-    eventually(lambda: starts(fleet.ledger) == 1, within=PATIENCE)
+    eventually(lambda: starts(fleet.execution_log) == 1, within=PATIENCE)
     asleep = fleet.worker(lease=3, poll=600, queues=["other"])
     eventually(lambda: keys.exists("{rota}:offers"), within=PATIENCE)
     waiting = app.named("quick").enqueue_many([()] * 200)

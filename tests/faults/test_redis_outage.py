@@ -25,7 +25,7 @@ from rota.testing.contract.helpers import join
 from support.execution_log import account, starts
 from support.patience import PATIENCE
 from support.redis_servers import RedisServer
-from support.workers import eventually, grown, working
+from support.workers import eventually, wait_for_count, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -33,8 +33,8 @@ Harm = Callable[[RedisServer], object]
 
 
 @pytest.fixture
-def url(frail_redis: RedisServer) -> str:
-    return frail_redis.url()
+def url(disposable_redis: RedisServer) -> str:
+    return disposable_redis.url()
 
 
 def restart(server: RedisServer) -> None:
@@ -83,7 +83,7 @@ HARMS: tuple[Harm, ...] = (
 
 
 def test_under_load_none_of_it_loses_or_repeats_a_job(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     """With every write on disk before it is answered, as the server is set up here."""
     go, ids = tmp_path / "go", list[str]()
@@ -91,52 +91,52 @@ def test_under_load_none_of_it_loses_or_repeats_a_job(
     workers = [fleet.worker(lease=30, concurrency=5) for _ in range(2)]
     for harm in HARMS:
         ids += [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 100)]
-        eventually(lambda ids=ids: starts(ledger) > len(ids) - 80)
-        harm(frail_redis)
+        eventually(lambda ids=ids: starts(execution_log) > len(ids) - 80)
+        harm(disposable_redis)
     go.touch()
     eventually(lambda: all_final(app, [*ids, long.id]), within=PATIENCE)
-    done = account(app, [*ids, long.id], ledger)
+    done = account(app, [*ids, long.id], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids) + 1}, {})
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_sleeping_worker_is_notified_again_after_each_of_it(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
+def test_a_sleeping_worker_is_notified_again_after_each_of_it(app: Rota, fleet: Fleet, disposable_redis: RedisServer) -> None:
     worker = fleet.worker(poll=600)
     app.named("quick").enqueue().wait(PATIENCE)
     for harm in HARMS:
-        harm(frail_redis)
+        harm(disposable_redis)
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     assert ended([worker])
 
 
-def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet, frail_redis: RedisServer) -> None:
+def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet, disposable_redis: RedisServer) -> None:
     workers = [fleet.worker(poll=600) for _ in range(2)]
     app.named("quick").enqueue().wait(PATIENCE)
     for _ in range(3):
         for harm in (restart, crash, restart):
-            harm(frail_redis)
+            harm(disposable_redis)
         assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-    with frail_redis.client() as admin:
+    with disposable_redis.client() as admin:
         eventually(lambda: [count for _, count in admin.pubsub_numsub("{rota}:ring")] == [len(workers)])
     assert ended(workers)
 
 
 @pytest.mark.parametrize("fsync", ["always", "everysec"])
 def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_times(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path, fsync: str
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, fsync: str
 ) -> None:
-    frail_redis.set(appendfsync=fsync)
+    disposable_redis.set(appendfsync=fsync)
     workers = [fleet.worker() for _ in range(2)]
     enqueuer = fleet.program("fault_steady")
     crashes = []
     for _ in range(2):
-        begun = starts(ledger)
-        eventually(lambda begun=begun: starts(ledger) > begun + 50, within=PATIENCE)
-        frail_redis.kill()
+        begun = starts(execution_log)
+        eventually(lambda begun=begun: starts(execution_log) > begun + 50, within=PATIENCE)
+        disposable_redis.kill()
         crashes.append(time.time_ns() // 1_000)
         eventually(lambda: enqueuer.log.split()[-1] == "away")
-        frail_redis.start()
+        disposable_redis.start()
         eventually(lambda: enqueuer.log.split()[-1] != "away")
     enqueuer.send(signal.SIGTERM)
     assert enqueuer.wait() == 0
@@ -147,7 +147,7 @@ def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_times(
     else:  # a write that the disk delays is put off for two seconds at the most
         assert [id for id in ids if id not in kept and not any(0 <= at - made_at(id) < 2 * SECOND for at in crashes)] == []
     eventually(lambda: all_final(app, list(kept)), within=PATIENCE)
-    done = account(app, list(kept), ledger, server_crashed=fsync == "everysec")
+    done = account(app, list(kept), execution_log, server_crashed=fsync == "everysec")
     assert done.states == {State.SUCCEEDED: len(kept)}
     if fsync == "always":
         assert done.repeated == {}
@@ -161,20 +161,20 @@ def made_at(id: str) -> int:
 
 
 def test_workers_go_on_where_a_server_came_back_with_an_old_snapshot(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     """What was done since is forgotten, the workers themselves included, so it is done again; nothing is left running."""
-    frail_redis.set(appendonly="no")
+    disposable_redis.set(appendonly="no")
     ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300)]
-    with frail_redis.client() as admin:
+    with disposable_redis.client() as admin:
         admin.save()
     workers = [fleet.worker(lease=600) for _ in range(2)]
-    eventually(lambda: starts(ledger) > 200)
-    crash(frail_redis)
+    eventually(lambda: starts(execution_log) > 200)
+    crash(disposable_redis)
     eventually(lambda: all_final(app, ids))  # long before these leases would be renewed
-    done = account(app, ids, ledger, server_crashed=True)
+    done = account(app, ids, execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: 300}
-    assert starts(ledger) <= 2 * 300
+    assert starts(execution_log) <= 2 * 300
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: len(app.workers()) == 2)
     assert ended(workers)
@@ -182,12 +182,12 @@ def test_workers_go_on_where_a_server_came_back_with_an_old_snapshot(
 
 
 def test_workers_go_on_where_somebody_emptied_the_server(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     app.named("nap").enqueue_many([(0.01,)] * 2_000)
     workers = [fleet.worker(lease=3, poll=600) for _ in range(2)]
-    eventually(lambda: starts(ledger) > 100)
-    with frail_redis.client() as admin:
+    eventually(lambda: starts(execution_log) > 100)
+    with disposable_redis.client() as admin:
         admin.flushall()
     jobs = app.named("quick").enqueue_many([()] * 20)
     eventually(lambda: all_final(app, [job.id for job in jobs]), within=PATIENCE)
@@ -197,20 +197,20 @@ def test_workers_go_on_where_somebody_emptied_the_server(
 
 
 def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_read_its_data(
-    fleet: Fleet, frail_redis: RedisServer, url: str
+    fleet: Fleet, disposable_redis: RedisServer, url: str
 ) -> None:
-    with Rota(url) as app, frail_redis.client() as admin, ThreadPoolExecutor(1) as beside:
+    with Rota(url) as app, disposable_redis.client() as admin, ThreadPoolExecutor(1) as beside:
         app.named("later").using(delay=3_600).enqueue_many([()] * 6_000)
         # Microseconds for each job, and the bytes after which the server looks whether anybody asks it for something.
-        frail_redis.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
+        disposable_redis.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
         admin.bgrewriteaof()
-        eventually(lambda: not frail_redis.info("persistence")["aof_rewrite_in_progress"])
-        frail_redis.stop()
+        eventually(lambda: not disposable_redis.info("persistence")["aof_rewrite_in_progress"])
+        disposable_redis.stop()
         worker, other = fleet.worker(), fleet.worker()
         eventually(lambda: all("the store is unavailable" in each.log for each in (worker, other)))
         other.send(signal.SIGTERM)
         assert other.wait() == 0
-        started = beside.submit(frail_redis.start)
+        started = beside.submit(disposable_redis.start)
         eventually(lambda: "is still loading its data" in worker.log)
         with pytest.raises(StoreUnavailable, match=r"is still loading its data .*: wait"):
             app.named("quick").enqueue()
@@ -222,17 +222,17 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
 
 
 def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_lost_leases(
-    app: Rota, fleet: Fleet, frail_redis: RedisServer, ledger: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     """It may take a job back from a worker that could not beat, and hear that one afterwards."""
     ids = [job.id for job in app.named("nap").enqueue_many([(0.02,)] * 300)]
     workers = [fleet.worker(lease=SHORT_LEASE) for _ in range(2)]
-    eventually(lambda: starts(ledger) > 50)
-    frail_redis.pause()
+    eventually(lambda: starts(execution_log) > 50)
+    disposable_redis.pause()
     threading.Event().wait(2.5)
-    frail_redis.resume()
+    disposable_redis.resume()
     eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert done.states == {State.SUCCEEDED: 300}
     lost = {id for id in ids if any(attempt.outcome == "lost" for attempt in app.store.attempts(id))}
     assert done.repeated.keys() <= lost
@@ -240,11 +240,11 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_round_trip_without_a_reply_times_out_like_any_other_call(frail_redis: RedisServer) -> None:
-    with closing(open_store(frail_redis.url(), reply_timeout=0.5)) as store:
+def test_a_round_trip_without_a_reply_times_out_like_any_other_call(disposable_redis: RedisServer) -> None:
+    with closing(open_store(disposable_redis.url(), reply_timeout=0.5)) as store:
         worker = eventually(lambda: join(store))  # a busy machine can exceed the timeout too
         with closing(eventually(store.line)) as line:
-            frail_redis.pause()
+            disposable_redis.pause()
             line.post(worker, [], ClaimRequest(worker, ("default",), 1))
 
             def given_up() -> bool:
@@ -255,11 +255,11 @@ def test_a_round_trip_without_a_reply_times_out_like_any_other_call(frail_redis:
                 return False
 
             eventually(given_up, within=PATIENCE)
-            frail_redis.resume()
+            disposable_redis.resume()
 
 
 def test_nothing_piles_up_while_the_server_is_unavailable_and_each_scheduled_run_is_one_job(
-    app: Rota, frail_redis: RedisServer
+    app: Rota, disposable_redis: RedisServer
 ) -> None:
     def objects_after_failures() -> int:
         for _ in range(500):
@@ -272,11 +272,11 @@ def test_nothing_piles_up_while_the_server_is_unavailable_and_each_scheduled_run
     task.schedule("* * * * * *")
     with working(app):
         eventually(app.jobs)
-        frail_redis.kill()
+        disposable_redis.kill()
         counts = [objects_after_failures() for _ in range(4)]
         assert min(later - earlier for earlier, later in pairwise(counts)) < 250  # the worker's log is kept meanwhile
-        frail_redis.start()
-        grown(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
+        disposable_redis.start()
+        wait_for_count(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
     moments = sorted(job.row.due for job in app.jobs(limit=1_000))
     runs = range(moments[0], app.schedules()[0].next_at, SECOND)
     exact = [moment for moment in moments if moment in runs]  # a job that was released at shutdown has a new due time
@@ -284,14 +284,14 @@ def test_nothing_piles_up_while_the_server_is_unavailable_and_each_scheduled_run
 
 
 def test_a_step_waits_for_the_store_however_long_it_is_down(
-    frail_redis: RedisServer, url: str, monkeypatch: pytest.MonkeyPatch
+    disposable_redis: RedisServer, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rota.execution.steps.run._SAVE_SECONDS", 0.5)
     restarts = []
 
     def charge() -> None:
-        frail_redis.stop()
-        restarts.append(threading.Timer(2, frail_redis.start))
+        disposable_redis.stop()
+        restarts.append(threading.Timer(2, disposable_redis.start))
         restarts[-1].start()
 
     with Rota(url) as app, working(app):
@@ -301,11 +301,11 @@ def test_a_step_waits_for_the_store_however_long_it_is_down(
         assert (job.status, len(restarts)) == (State.SUCCEEDED, 1)
 
 
-def test_a_job_that_runs_at_most_once_waits_for_the_store_to_read_its_steps(frail_redis: RedisServer, url: str) -> None:
-    restart = threading.Timer(1, frail_redis.start)
+def test_a_job_that_runs_at_most_once_waits_for_the_store_to_read_its_steps(disposable_redis: RedisServer, url: str) -> None:
+    restart = threading.Timer(1, disposable_redis.start)
 
     def pay() -> None:
-        frail_redis.stop()
+        disposable_redis.stop()
         restart.start()
         current_job().step("charge", int)
 

@@ -29,7 +29,7 @@ PAIRS, QUICK = 30, 100
 
 
 class Side:
-    """One of the two: its app, and its programs with a ledger of their own."""
+    """One of the two: its app, and its programs with an execution log of their own."""
 
     def __init__(self, prefix: str, server: RedisServer, folder: Path) -> None:
         folder.mkdir()
@@ -64,14 +64,14 @@ class Side:
 
 
 @pytest.fixture
-def frail() -> Iterator[RedisServer]:
+def disposable_redis() -> Iterator[RedisServer]:
     with serving(appendonly="no") as server:
         yield server
 
 
 @pytest.fixture
-def sides(frail: RedisServer, tmp_path: Path) -> Iterator[tuple[Side, Side]]:
-    shop, other = (Side(prefix, frail, tmp_path / f"{number}") for number, prefix in enumerate(PREFIXES))
+def sides(disposable_redis: RedisServer, tmp_path: Path) -> Iterator[tuple[Side, Side]]:
+    shop, other = (Side(prefix, disposable_redis, tmp_path / f"{number}") for number, prefix in enumerate(PREFIXES))
     try:
         yield shop, other
     finally:
@@ -80,8 +80,8 @@ def sides(frail: RedisServer, tmp_path: Path) -> Iterator[tuple[Side, Side]]:
 
 
 @pytest.fixture
-def client(frail: RedisServer) -> Iterator[Redis]:
-    with frail.client() as client:
+def client(disposable_redis: RedisServer) -> Iterator[Redis]:
+    with disposable_redis.client() as client:
         yield client
 
 
@@ -101,9 +101,9 @@ def test_workers_of_both_run_their_own_jobs_under_their_own_limits_and_keys(side
         side.enqueue()
     eventually(lambda: all(side.all_final() for side in sides), within=PATIENCE)
     for side in sides:
-        done = account(side.app, side.ids, side.fleet.ledger)
+        done = account(side.app, side.ids, side.fleet.execution_log)
         assert (done.states, done.repeated, done.starts) == ({State.SUCCEEDED: len(side.ids)}, {}, len(side.ids))
-        assert {line.job for line in lines(side.fleet.ledger)} == set(side.ids)  # and none of the other's
+        assert {line.job for line in lines(side.fleet.execution_log)} == set(side.ids)  # and none of the other's
         assert len(side.app.workers()) == 2
     shop, other = ({worker.pid for worker in side.app.workers()} for side in sides)
     assert shop.isdisjoint(other)
@@ -127,7 +127,9 @@ def test_a_limit_that_is_full_on_one_side_holds_nobody_on_the_other(sides: tuple
     eventually(shop.all_final, within=PATIENCE)
     pairs = set(shop.ids[:PAIRS])
     some = tmp_path / "pairs"
-    some.write_text("".join(f"{text}\n" for text in shop.fleet.ledger.read_text().splitlines() if text.split()[1] in pairs))
+    some.write_text(
+        "".join(f"{text}\n" for text in shop.fleet.execution_log.read_text().splitlines() if text.split()[1] in pairs)
+    )
     assert most_at_once(some) == 1
     assert other.app.store.overrides() == {}
     assert ended(workers)
@@ -142,8 +144,8 @@ def test_a_notification_and_a_lone_job_reach_the_sleepers_of_their_own_side_alon
     for round_ in range(1, 11):
         for side in sides:
             assert side.app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
-            eventually(lambda side=side, round_=round_: ends(side.fleet.ledger) == round_)
-    assert [starts(side.fleet.ledger) for side in sides] == [10, 10]
+            eventually(lambda side=side, round_=round_: ends(side.fleet.execution_log) == round_)
+    assert [starts(side.fleet.execution_log) for side in sides] == [10, 10]
     assert ended(workers)
 
 
@@ -176,11 +178,11 @@ def test_a_side_whose_keys_are_deleted_by_its_prefix_leaves_the_other_at_work(si
     workers = [worker for side in sides for worker in side.workers()]
     for side in sides:
         side.enqueue()
-    eventually(lambda: starts(other.fleet.ledger) > 10, within=PATIENCE)
+    eventually(lambda: starts(other.fleet.execution_log) > 10, within=PATIENCE)
     for key in client.scan_iter("{shop}:*", count=1_000):
         client.unlink(key)
     eventually(other.all_final, within=PATIENCE)
-    done = account(other.app, other.ids, other.fleet.ledger)
+    done = account(other.app, other.ids, other.fleet.execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(other.ids)}, {})
     again = shop.app.named("quick").enqueue_many([()] * 20)
     shop.ids = [job.id for job in again]

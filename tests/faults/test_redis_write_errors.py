@@ -27,27 +27,27 @@ RULES = "on >secret ~{rota}* &{rota}* +@read +@write +@scripting +@pubsub +@conn
 
 
 @pytest.fixture
-def frail() -> Iterator[RedisServer]:
+def disposable_redis() -> Iterator[RedisServer]:
     """A server that the test may have refuse things."""
     with serving(appendfsync="everysec", users={"worker": RULES}) as server:
         yield server
 
 
 @pytest.fixture
-def url(frail: RedisServer) -> str:
-    return frail.url()
+def url(disposable_redis: RedisServer) -> str:
+    return disposable_redis.url()
 
 
 def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_refused(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     long = [app.named(task).using(max_attempts=1).enqueue(str(go)) for task in ("until", "auntil", "grumble")]
     waiting = app.named("quick").using(max_attempts=1).enqueue_many([()] * 200)
     soon = app.named("quick").using(delay=1.0).enqueue()
     first = fleet.worker(concurrency=3, lease=5)
-    eventually(lambda: starts(ledger) == 3)
-    frail.set(maxmemory="1mb", maxmemory_policy="noeviction")
+    eventually(lambda: starts(execution_log) == 3)
+    disposable_redis.set(maxmemory="1mb", maxmemory_policy="noeviction")
     with pytest.raises(StoreUnavailable, match=r"out of memory .*: raise its maxmemory, or delete old jobs"):
         app.named("quick").enqueue()
     second = fleet.worker(concurrency=3, lease=5)  # one that starts now works as well
@@ -57,12 +57,12 @@ def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_re
     go.touch()
     eventually(lambda: all_final(app, [job.id for job in long]), within=PATIENCE)
     ids = [job.id for job in (*long, *waiting, soon)]
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids) - 1, State.FAILED: 1}, {})
     [failed] = app.store.attempts(long[2].id)
     assert failed.failure is not None
     assert failed.failure.message == "the late one"
-    frail.set(maxmemory=0)
+    disposable_redis.set(maxmemory=0)
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     for worker in (first, second):
         worker.send(signal.SIGTERM)
@@ -105,14 +105,19 @@ def refuses(admin: redis.Redis) -> bool:
 
 @pytest.mark.parametrize("failing", [no_snapshots, full_disk])
 def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
-    app: Rota, fleet: Fleet, frail: RedisServer, ledger: Path, tmp_path: Path, failing: Callable[[RedisServer], object]
+    app: Rota,
+    fleet: Fleet,
+    disposable_redis: RedisServer,
+    execution_log: Path,
+    tmp_path: Path,
+    failing: Callable[[RedisServer], object],
 ) -> None:
     go = tmp_path / "go"
     long = app.named("until").enqueue(str(go))
     ids = [long.id, *(job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300))]
     worker = fleet.worker(lease=30)
-    eventually(lambda: starts(ledger) > 100)
-    with failing(frail):
+    eventually(lambda: starts(execution_log) > 100)
+    with failing(disposable_redis):
         with pytest.raises(StoreUnavailable, match=r"cannot write to its disk .*: free disk space, or check its log"):
             app.named("quick").enqueue()
         eventually(lambda: "cannot write to its disk" in worker.log)
@@ -120,16 +125,16 @@ def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
         assert "disk-full" in [problem.name for problem in app.check()]
         go.touch()
     eventually(lambda: all_final(app, ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 301}, {})
     worker.send(signal.SIGTERM)
     assert worker.wait() == 0
     assert "Traceback" not in worker.log
 
 
-def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fleet, frail: RedisServer) -> None:
-    url = frail.url(user="worker", password="secret")
-    with frail.client() as admin:
+def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fleet, disposable_redis: RedisServer) -> None:
+    url = disposable_redis.url(user="worker", password="secret")
+    with disposable_redis.client() as admin:
         admin.execute_command("ACL SETUSER", "worker", "resetpass", ">other")
         worker = fleet.program("fault_worker", json.dumps({"poll": 0.5}), url=url)
         eventually(lambda: "rejected the credentials" in worker.log)
@@ -142,26 +147,26 @@ def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fle
     assert worker.wait() == 0
 
 
-def test_a_briefly_revoked_privilege_costs_no_job(fleet: Fleet, frail: RedisServer, ledger: Path) -> None:
-    url = frail.url(user="worker", password="secret")
-    with Rota(url) as app, frail.client() as admin:
+def test_a_briefly_revoked_privilege_costs_no_job(fleet: Fleet, disposable_redis: RedisServer, execution_log: Path) -> None:
+    url = disposable_redis.url(user="worker", password="secret")
+    with Rota(url) as app, disposable_redis.client() as admin:
         ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 300)]
         worker = fleet.program("fault_worker", json.dumps({"poll": 0.5, "lease": 30, "concurrency": 4}), url=url)
-        eventually(lambda: starts(ledger) > 100, within=PATIENCE)
+        eventually(lambda: starts(execution_log) > 100, within=PATIENCE)
         admin.execute_command("ACL SETUSER", "worker", "-evalsha")
         eventually(lambda: "lacks permissions" in worker.log)
         admin.execute_command("ACL SETUSER", "worker", "+evalsha")
         eventually(lambda: all_final(app, ids), within=PATIENCE)
-        done = account(app, ids, ledger)
+        done = account(app, ids, execution_log)
         assert (done.states, done.repeated) == ({State.SUCCEEDED: 300}, {})
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
 
 
-def test_a_worker_that_may_not_work_reports_what_it_needs_and_ends(fleet: Fleet, frail: RedisServer) -> None:
-    with frail.client() as admin:
+def test_a_worker_that_may_not_work_reports_what_it_needs_and_ends(fleet: Fleet, disposable_redis: RedisServer) -> None:
+    with disposable_redis.client() as admin:
         admin.execute_command("ACL SETUSER", "worker", "-@scripting")
-    worker = fleet.program("fault_worker", "{}", url=frail.url(user="worker", password="secret"))
+    worker = fleet.program("fault_worker", "{}", url=disposable_redis.url(user="worker", password="secret"))
     assert worker.wait() != 0
     assert "this user lacks permissions" in worker.log
     assert "on the keys and channels that begin with the prefix" in worker.log
@@ -187,9 +192,9 @@ def test_a_server_that_is_too_old_is_refused(fleet: Fleet) -> None:
     ],
 )
 def test_a_starting_worker_warns_about_a_server_that_may_lose_jobs(
-    fleet: Fleet, frail: RedisServer, settings: dict[str, str], told: str
+    fleet: Fleet, disposable_redis: RedisServer, settings: dict[str, str], told: str
 ) -> None:
-    frail.set(**settings)
+    disposable_redis.set(**settings)
     worker = fleet.worker()
     eventually(lambda: told in worker.log)
     assert f"WARNING {told}" in worker.log or f"WARNING there is no append-only file: {told}" in worker.log

@@ -12,7 +12,7 @@ from fleet import Fleet, ended
 from rota import Every, Rota
 from rota._utils.clock import SECOND, to_datetime
 from rota.model.context_facts import SCHEDULE
-from support.workers import eventually, grown
+from support.workers import eventually, wait_for_count
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.timeout(300)]
 
@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores, pytest.mark.timeout(300)
 @pytest.mark.full(unless="sqlite")
 def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) -> None:
     def two_more() -> None:
-        grown(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
+        wait_for_count(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
 
     wrong = 0 if app.url.startswith("sqlite") else 3_600  # a file has no clock but that of its workers
     began = app.store.vitals().now

@@ -34,7 +34,7 @@ def url(folder: Path) -> str:
     return f"sqlite:///{folder / 'jobs.db'}"
 
 
-def test_many_processes_and_a_slow_writer_share_a_file_without_an_error(app: Rota, fleet: Fleet, ledger: Path) -> None:
+def test_many_processes_and_a_slow_writer_share_a_file_without_an_error(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     app.store.open()
     wait_until_joined([fleet.worker() for _ in range(2)])
     writer = fleet.program("fault_writer", "2.0")
@@ -47,7 +47,7 @@ def test_many_processes_and_a_slow_writer_share_a_file_without_an_error(app: Rot
     assert writer.alive, writer.log
     writer.kill()
     eventually(lambda: app.stats().states[State.SUCCEEDED] >= len(ids), within=PATIENCE)
-    done = account(app, ids, ledger)
+    done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     assert "Traceback" not in fleet.logs()
     assert "the store is unavailable" not in fleet.logs()
@@ -78,13 +78,13 @@ class TestFullDisk:
             yield place
 
     def test_outcomes_wait_for_disk_space_and_few_lines_are_logged(
-        self, app: Rota, fleet: Fleet, ledger: Path, folder: Path, tmp_path: Path
+        self, app: Rota, fleet: Fleet, execution_log: Path, folder: Path, tmp_path: Path
     ) -> None:
         go = tmp_path / "go"
         jobs = app.named("until").enqueue_many([(str(go),)] * 4)
         waiting = app.named("quick").enqueue_many([()] * 50)
         worker = fleet.worker(lease=60)
-        eventually(lambda: starts(ledger) == 4)
+        eventually(lambda: starts(execution_log) == 4)
 
         with filled(folder) if folder.is_mount() else limited([0, worker.pid]):
             said = worker.log.count("\n")
@@ -99,7 +99,7 @@ class TestFullDisk:
             assert worker.log.count("\n") - said < 50, worker.log
             assert "Traceback" not in worker.log
         eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in [*jobs, *waiting]), within=PATIENCE)
-        assert account(app, [job.id for job in [*jobs, *waiting]], ledger).repeated == {}
+        assert account(app, [job.id for job in [*jobs, *waiting]], execution_log).repeated == {}
 
 
 @contextmanager

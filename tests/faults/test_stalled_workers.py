@@ -40,15 +40,15 @@ def live_on(app: Rota, leases: int) -> None:
 @pytest.mark.all_stores
 @pytest.mark.timeout(300)
 def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     job = app.named("until").enqueue(str(go))
     zombie = fleet.worker(lease=SHORT_LEASE)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     fleet.freeze(zombie)
     other = fleet.worker()
-    eventually(lambda: starts(ledger) == 2)
+    eventually(lambda: starts(execution_log) == 2)
     go.touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     recorded = job.refresh().row
@@ -56,7 +56,7 @@ def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
     assert other.wait() == 0
 
     zombie.send(signal.SIGCONT)
-    eventually(lambda: ends(ledger) == 2)
+    eventually(lambda: ends(execution_log) == 2)
     eventually(lambda: "lease" in zombie.log and "lost" in zombie.log)
     more = app.named("quick").enqueue_many([()] * 20)
     for each in more:
@@ -65,56 +65,56 @@ def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
     assert recorded.worker not in {worker.id for worker in app.workers()}
     zombie.send(signal.SIGTERM)
     assert zombie.wait() == 0
-    done = account(app, [job.id, *(each.id for each in more)], ledger)
+    done = account(app, [job.id, *(each.id for each in more)], execution_log)
     assert done.repeated == {job.id: 2}
 
 
 @pytest.mark.timeout(300)
-def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
     """In a thread and on an event loop."""
     go = tmp_path / "go"
     jobs = [app.named(task).enqueue(str(go)) for task in ("until", "auntil") * 2]
     for _ in range(2):
         fleet.worker(lease=LEASE)
-    eventually(lambda: starts(ledger) == 4 and len(app.workers()) == 2)
+    eventually(lambda: starts(execution_log) == 4 and len(app.workers()) == 2)
     live_on(app, leases=2)
     go.touch()
     for job in jobs:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert (done.starts, done.repeated) == (4, {})
 
 
 @pytest.mark.timeout(300)
 def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_not_count(
-    app: Rota, fleet: Fleet, ledger: Path, fifo: Path
+    app: Rota, fleet: Fleet, execution_log: Path, fifo: Path
 ) -> None:
     job = app.named("hog").enqueue(str(fifo))
     first = fleet.worker(lease=LEASE / 3)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     second = fleet.worker(lease=LEASE)
-    eventually(lambda: starts(ledger) == 2)
+    eventually(lambda: starts(execution_log) == 2)
     live_on(app, leases=1)  # three of the first worker's
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
-    eventually(lambda: ends(ledger) == starts(ledger) == 2)
+    eventually(lambda: ends(execution_log) == starts(execution_log) == 2)
     eventually(lambda: "lost" in first.log)
     for worker in (first, second):
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0
     assert (job.refresh().attempt, job.status) == (2, State.SUCCEEDED)
-    account(app, [job.id], ledger)
+    account(app, [job.id], execution_log)
 
 
 @pytest.mark.timeout(300)
 def test_an_isolated_task_function_that_lets_no_other_thread_run_keeps_its_lease(
-    app: Rota, fleet: Fleet, ledger: Path, fifo: Path
+    app: Rota, fleet: Fleet, execution_log: Path, fifo: Path
 ) -> None:
     job = app.named("hog_isolated_until").enqueue(str(fifo))
     for _ in range(2):
         fleet.worker(lease=LEASE)
-    eventually(lambda: starts(ledger) == 1 and len(app.workers()) == 2)
+    eventually(lambda: starts(execution_log) == 1 and len(app.workers()) == 2)
     live_on(app, leases=2)
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
-    assert account(app, [job.id], ledger).starts == 1
+    assert account(app, [job.id], execution_log).starts == 1

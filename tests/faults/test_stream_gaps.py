@@ -23,15 +23,15 @@ def emit_and_wait(app: Rota, word: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_crash_of_postgres_loses_no_item(frail: PostgresServer) -> None:
-    frail.set("wal_writer_delay", "10s")
-    with Rota(frail.url()) as app:
+def test_a_crash_of_postgres_loses_no_item(disposable_postgres: PostgresServer) -> None:
+    disposable_postgres.set("wal_writer_delay", "10s")
+    with Rota(disposable_postgres.url()) as app:
 
         @app.task
         def talk() -> None:
             current_job().step("begin", lambda: None)  # makes the claim durable
             emit_and_wait(app, "a")
-            frail.restart("immediate")
+            disposable_postgres.restart("immediate")
             emit_and_wait(app, "b")
 
         job = talk.enqueue()

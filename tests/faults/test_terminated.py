@@ -32,7 +32,7 @@ def finish(app: Rota, fleet: Fleet, ids: list[str]) -> Program:
 @pytest.mark.all_stores
 @pytest.mark.full(unless="sqlite-before|postgres-after")
 @pytest.mark.slow
-def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, ledger: Path, after: bool) -> None:
+def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet, execution_log: Path, after: bool) -> None:
     jobs = app.named("nap").enqueue_many([(0.02,)] * 150)
     row = fleet.worker(sigterm=(24, after), poll=0.1, lease=SHORT_LEASE)  # so that an idle worker makes calls too
     assert row.wait() == 0, row.log
@@ -41,19 +41,19 @@ def test_a_signal_at_any_call_of_the_store_loses_nothing(app: Rota, fleet: Fleet
     assert app.workers() == []
     assert app.stats().states[State.RUNNING] == 0
     finish(app, fleet, [job.id for job in jobs])
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 150}, {})
     assert {job.refresh().attempt for job in jobs} == {1}
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     jobs = [app.named(task).using(max_attempts=3).enqueue(str(go)) for task in ("until", "auntil")]
     for deploy in range(1, 5):
         worker = fleet.worker(shutdown_timeout=0.1)
-        eventually(lambda deploy=deploy: starts(ledger) == 2 * deploy)
+        eventually(lambda deploy=deploy: starts(execution_log) == 2 * deploy)
         worker.send(signal.SIGTERM)
         assert worker.wait() == 0, worker.log
         for job in jobs:
@@ -66,11 +66,13 @@ def test_four_deploys_during_one_job_use_up_no_attempt(app: Rota, fleet: Fleet, 
 
 @pytest.mark.timeout(300)
 @pytest.mark.all_stores
-def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_jobs_that_end_within_the_shutdown_timeout_are_recorded(
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
+) -> None:
     go = tmp_path / "go"
     jobs = app.named("until").enqueue_many([(str(go),)] * 4)
     worker = fleet.worker(shutdown_timeout=PATIENCE)
-    eventually(lambda: starts(ledger) == 4)
+    eventually(lambda: starts(execution_log) == 4)
     worker.send(signal.SIGTERM)
     eventually(lambda: "stopping" in worker.log)
     go.touch()
@@ -80,10 +82,10 @@ def test_what_ends_in_the_time_given_is_recorded(app: Rota, fleet: Fleet, ledger
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path) -> None:
+def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
     job = app.named("until").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=10 * PATIENCE)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     worker.send(signal.SIGTERM)
     eventually(lambda: "stopping" in worker.log)
     worker.send(signal.SIGINT)
@@ -95,11 +97,11 @@ def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, ledger: Path,
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)  # the store has no part in it
 @pytest.mark.slow
 def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     job = app.named("until_in_a_thread").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=0.1)
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     worker.send(signal.SIGTERM)
     assert worker.wait() == 0, worker.log
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
@@ -108,19 +110,19 @@ def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
 @pytest.mark.timeout(300)
 @pytest.mark.slow
 def test_a_signal_to_the_whole_group_does_not_kill_isolated_task_functions(
-    app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+    app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     """As a service manager sends it: what can end in the time given ends well."""
     go = tmp_path / "go"
     job = app.named("until_isolated").enqueue(str(go))
     worker = fleet.worker()
-    eventually(lambda: starts(ledger) == 1)
+    eventually(lambda: starts(execution_log) == 1)
     for process in (*psutil.Process(worker.pid).children(recursive=True), psutil.Process(worker.pid)):
         process.send_signal(signal.SIGTERM)
     eventually(lambda: "stopping" in worker.log)
     go.touch()
     assert worker.wait() == 0
-    assert (job.refresh().status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
+    assert (job.refresh().status, job.attempt, starts(execution_log)) == (State.SUCCEEDED, 1, 1)
 
 
 @pytest.mark.timeout(300)
@@ -137,11 +139,11 @@ def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) ->
 @pytest.mark.timeout(300)
 @pytest.mark.slow
 def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
-    postgres_server: PostgresServer, tmp_path: Path, ledger: Path
+    postgres_server: PostgresServer, tmp_path: Path, execution_log: Path
 ) -> None:
     """The commits of claims wait for this test, by a trigger that is deferred to them."""
     with postgres_server.tables() as url, Rota(url) as app:
-        fleet = Fleet(tmp_path, url, ledger)
+        fleet = Fleet(tmp_path, url, execution_log)
         try:
             job = app.named("quick").enqueue()
             with claims_held_up(url, app) as admin:
@@ -153,7 +155,7 @@ def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
             assert "Traceback" not in worker.log
             finish(app, fleet, [job.id])
             assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 1)
-            assert account(app, [job.id], ledger).repeated == {}
+            assert account(app, [job.id], execution_log).repeated == {}
         finally:
             fleet.close()
 

@@ -35,7 +35,7 @@ def moved(source: str, target: str) -> TransferResult:
     "tasks", [only_full(()), ("until",), only_full(("auntil",)), ("quick",) * 100], ids=["idle", "thread", "loop", "outcomes"]
 )
 def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
-    tasks: tuple[str, ...], app: Rota, fleet: Fleet, ledger: Path, tmp_path: Path
+    tasks: tuple[str, ...], app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
     worker = fleet.worker(lease=1.0)
@@ -43,7 +43,7 @@ def test_a_worker_that_wakes_after_a_move_exits_with_one_message(
     for task in tasks:
         app.named(task).enqueue(*(() if task == "quick" else (str(go),)))
     if tasks:
-        eventually(lambda: starts(ledger))
+        eventually(lambda: starts(execution_log))
     fleet.freeze(worker)
     target = f"sqlite:///{tmp_path / 'new.db'}"
     there = moved(app.url, target).target

@@ -60,9 +60,9 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
     killed: dict[int, int] = {}
     wait_until_joined(workers)
     for turn, fault in enumerate(FAULTS):
-        goal = starts(fleet.ledger) + chance.randrange(200)
+        goal = starts(fleet.execution_log) + chance.randrange(200)
         ids += refill(app, chance)
-        eventually(lambda goal=goal: starts(fleet.ledger) > goal)
+        eventually(lambda goal=goal: starts(fleet.execution_log) > goal)
         victim = workers[number := turn // 2 % WORKERS]
         match fault:
             case "kill":
@@ -124,10 +124,10 @@ def refill(app: Rota, chance: random.Random) -> list[str]:
 def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, int]) -> int:
     """How many bodies ran at once, after all jobs have succeeded and given their places back."""
     eventually(lambda: not unfinished(app), within=60)
-    done = account(app, ids, fleet.ledger)
+    done = account(app, ids, fleet.execution_log)
     assert set(done.states) == {State.SUCCEEDED}
     eventually(lambda: all(room.running == 0 for room in app.store.rooms()))
-    return most_at_once(lines(fleet.ledger), killed, lost(app, ids))
+    return most_at_once(lines(fleet.execution_log), killed, lost(app, ids))
 
 
 def connections(server: PostgresServer) -> list[int]:

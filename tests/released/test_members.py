@@ -12,14 +12,14 @@ from rota._utils.ids import new_id
 from rota.model import NewJob
 
 
-def test_ring_ends_a_wait() -> None:
+def test_the_old_bell_class_still_ends_a_wait() -> None:
     with closing(import_module("rota.bell").Bell()) as wakeup:
         assert not wakeup.wait(0)
         wakeup.ring()
         assert wakeup.wait(0)
 
 
-def test_the_desk_of_a_task_takes_jobs() -> None:
+def test_the_old_desk_attribute_of_a_task_still_enqueues_jobs() -> None:
     with Rota("memory://") as app:
         task: Any = app.task(name="noop")(lambda: None)
         first, second, third = jobs = [NewJob(new_id(), "noop", "default", "{}") for _ in range(3)]

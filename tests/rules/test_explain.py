@@ -231,7 +231,7 @@ def test_under_a_transfer_lock_a_pause_is_reported_and_no_way_to_end_it() -> Non
         assert said == [REASON, SINCE, f"Queue 'goods' has been paused by Ada for 30 s{end}."]
 
 
-def test_under_a_transfer_lock_a_running_job_is_the_next_stores() -> None:
+def test_under_a_transfer_lock_a_running_job_belongs_to_the_next_store() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     taken = "That worker's lease expired before the transfer: the first worker on the target will rescue the job."
     for workers, name in (([worker(lease=-9 * SECOND)], "host:1 (w1)"), ([], "w1")):

@@ -72,7 +72,7 @@ def test_retries_and_grace_grow_with_the_lease_up_to_a_cap(lease: int, retry: fl
         pytest.param(28, 60, 1, id="without spinning once it is dead"),
     ],
 )
-def test_the_next_look_is_for_the_most_urgent_worker(since: int | None, now: float, expected: float) -> None:
+def test_the_next_check_is_for_the_most_urgent_worker(since: int | None, now: float, expected: float) -> None:
     healthy = replace(SILENT, id="healthy", lease_until=600 * SECOND)
     watched = {} if since is None else {SILENT.id: since * SECOND}
     assert leases.next_look([healthy, SILENT], watched, int(now * SECOND)) == expected * SECOND

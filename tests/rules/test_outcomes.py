@@ -35,7 +35,7 @@ def test_a_policy_may_end_it_earlier() -> None:
     assert raised(ValueError(), job(), Never()) == Failed(NO)
 
 
-def test_the_tasks_own_word_outweighs_the_policy() -> None:
+def test_a_control_exception_overrides_the_retry_policy() -> None:
     assert raised(Retry(9), job(), Never()) == Again(NO, 9_000_000)
     assert raised(Abandon("off"), job()) == Failed(NO)
     assert raised(Snooze(9), job(claim=3), Never()) == Snoozed(9_000_000)
@@ -56,7 +56,7 @@ LIMITS = limits_of("ship", concurrency=2, rate=["10/m", Limit("1/s", name="partn
         ("concurrency of ship", ("concurrency of ship",)),
     ],
 )
-def test_a_task_function_may_report_a_limit_of_somebody_else(limit: bool | str, closed: tuple[str, ...]) -> None:
+def test_a_task_function_may_report_an_external_rate_limit(limit: bool | str, closed: tuple[str, ...]) -> None:
     closing = Cooldown(closed, 9_000_000)
     end = Raised(Retry(9, limit=limit), NO)
     assert decide(end, job(), Never(), 0.5, LIMITS) == Again(NO, 9_000_000, closing)

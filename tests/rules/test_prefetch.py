@@ -55,7 +55,7 @@ def test_a_free_slot_is_filled_at_once() -> None:
     assert settled(8, rate=10_000).claim_size(in_flight=7) > 0
 
 
-def test_a_worker_with_enough_in_hand_does_not_make_small_claims() -> None:
+def test_a_worker_with_enough_prefetched_jobs_does_not_make_small_claims() -> None:
     pace = settled(8, rate=10_000)
     assert pace.claim_size(in_flight=pace.target // 2 + 1) == 0
     assert pace.claim_size(in_flight=pace.target // 2) == pace.target - pace.target // 2
@@ -78,7 +78,7 @@ def test_a_worker_prefetches_few_large_jobs() -> None:
     assert pace.after(100, 1.0).claim_size(0) <= 8 + MAX_PREFETCH_SIZE / 1_000_000
 
 
-def test_heavy_jobs_are_noticed_at_once_and_forgotten_by_and_by() -> None:
+def test_large_jobs_are_noticed_at_once_and_forgotten_gradually() -> None:
     pace = settled(8, rate=50_000).with_payloads(100, jobs=10).with_payloads(8_000_000, jobs=8)
     assert pace.payload_size == 1_000_000
     for _ in range(20):
@@ -86,7 +86,7 @@ def test_heavy_jobs_are_noticed_at_once_and_forgotten_by_and_by() -> None:
     assert pace.claim_size(0) == settled(8, rate=50_000).claim_size(0)
 
 
-def test_jobs_of_usual_weight_make_no_difference() -> None:
+def test_jobs_of_usual_size_make_no_difference() -> None:
     pace = settled(8, rate=10_000)
     assert pace.with_payloads(100 * 500, jobs=500).claim_size(0) == pace.claim_size(0)
 

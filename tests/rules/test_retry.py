@@ -52,7 +52,7 @@ WAITS: list[tuple[RetryPolicy, list[float | None]]] = [
 
 
 @pytest.mark.parametrize(("policy", "expected"), WAITS, ids=[str(number) for number in range(len(WAITS))])
-def test_a_policy_waits_as_it_reports(policy: RetryPolicy, expected: list[float | None]) -> None:
+def test_a_policy_gives_its_declared_delays(policy: RetryPolicy, expected: list[float | None]) -> None:
     assert seconds(policy, 4) == pytest.approx(expected)
 
 
@@ -158,7 +158,7 @@ def test_a_function_that_raises_leaves_the_default_wait() -> None:
         (Exponential(jitter=0.1), Exponential(jitter=0.1)),
     ],
 )
-def test_what_a_user_writes_means_a_policy(given: Any, expected: Any) -> None:
+def test_a_retry_option_is_converted_to_a_policy(given: Any, expected: Any) -> None:
     assert policy_of(given) == expected
 
 
@@ -191,7 +191,7 @@ BAD: list[Any] = [
 
 
 @pytest.mark.parametrize("given", BAD)
-def test_what_cannot_be_a_policy_is_refused_when_it_is_declared(given: Any) -> None:
+def test_an_invalid_policy_is_refused_when_it_is_declared(given: Any) -> None:
     with pytest.raises(ConfigError):
         policy_of(given)
 

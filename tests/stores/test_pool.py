@@ -73,7 +73,7 @@ def test_a_connection_borrowed_before_a_reset_is_not_reused() -> None:
     assert [stock.acquire("a") for _ in range(2)] == [(None, "a", 1)] * 2
 
 
-def test_a_new_stock_begins_with_what_is_idle_in_another() -> None:
+def test_a_new_pool_takes_over_the_idle_connections_of_another() -> None:
     stock, other = full(most=2), ConnectionPool[str, str]("a", 2, "connections")
     stock.release("one", "a", 0)
     stock.move_idle_to(other)

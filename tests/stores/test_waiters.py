@@ -19,7 +19,7 @@ from rota.stores.base.waiter import Waiter
 from rota.stores.shared import waiters
 from rota.tasks import job as job_module
 from support.apps import app
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.workers import eventually, working
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores(memory=True)]
@@ -205,7 +205,7 @@ def test_jobs_finish_and_waiters_poll_without_the_table_of_watches(postgres_serv
 
 @pytest.mark.slow
 def test_waiters_poll_behind_a_pooler(postgres_server):
-    with bouncing(postgres_server.directory, default_pool_size=1) as bouncer, postgres_server.tables() as direct:
+    with running_pgbouncer(postgres_server.directory, default_pool_size=1) as bouncer, postgres_server.tables() as direct:
         url = bouncer.url(schema=parse_qs(urlsplit(direct).query)["schema"][0])
         with Rota(url) as app, Rota(direct) as near, ThreadPoolExecutor() as pool:
             job = app.send("later")

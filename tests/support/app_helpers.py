@@ -40,7 +40,7 @@ NOT_AWAITED = (
 async def nothing() -> None: ...
 
 
-def careless(function: Callable[..., Any]) -> Callable[..., Any]:
+def decorator_without_wraps(function: Callable[..., Any]) -> Callable[..., Any]:
     """A decorator without functools.wraps."""
 
     def around(*args: Any, **kwargs: Any) -> Any:

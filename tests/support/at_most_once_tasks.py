@@ -17,20 +17,20 @@ app = Rota(os.environ.get("FAULT_URL", "memory://"))
 
 
 @app.task(name="thread", at_most_once=True)
-def in_thread(ledger: str, seconds: float) -> None:
-    note(ledger, "start")
+def in_thread(execution_log: str, seconds: float) -> None:
+    note(execution_log, "start")
     time.sleep(seconds)
 
 
 @app.task(name="coroutine", at_most_once=True)
-async def in_coroutine(ledger: str, seconds: float) -> None:
-    note(ledger, "start")
+async def in_coroutine(execution_log: str, seconds: float) -> None:
+    note(execution_log, "start")
     await asyncio.sleep(seconds)
 
 
 @app.task(name="process", at_most_once=True, isolated=True)
-def in_process(ledger: str, seconds: float) -> None:
-    in_thread(ledger, seconds)
+def in_process(execution_log: str, seconds: float) -> None:
+    in_thread(execution_log, seconds)
 
 
 @app.task(name="killed process", at_most_once=True, isolated=True)
@@ -39,8 +39,8 @@ def killed_process() -> None:
 
 
 @app.task(name="one attempt", max_attempts=1)
-def one_attempt(ledger: str, fatal: bool) -> None:
-    note(ledger, "start")
+def one_attempt(execution_log: str, fatal: bool) -> None:
+    note(execution_log, "start")
     if fatal:
         os.kill(os.getpid(), signal.SIGKILL)
 

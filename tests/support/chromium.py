@@ -39,7 +39,7 @@ def chromium(search: str | None = None, fonts: Path = Path("/etc/fonts/fonts.con
     for name in NAMES:
         if path := shutil.which(name, path=search):
             return Chromium(Path(path), {})
-    root = debians(_system()).root()
+    root = debian_chromium(_system()).root()
     environment = {
         "LD_LIBRARY_PATH": ":".join(sorted({str(library.parent) for library in root.glob("**/*-linux-gnu*/**/lib*.so*")}))
     }
@@ -48,7 +48,7 @@ def chromium(search: str | None = None, fonts: Path = Path("/etc/fonts/fonts.con
     return Chromium(root / "usr/lib/chromium" / NAMES[0], environment)
 
 
-def debians(system: Mapping[str, str]) -> Program:
+def debian_chromium(system: Mapping[str, str]) -> Program:
     """The packages of the system's own release: of newer ones not even the C library would fit."""
     if system.get("ID") != "debian" or "VERSION_CODENAME" not in system:
         raise RuntimeError(f"the tests need Chromium, and this is no release of Debian to get it from: {REMEDY}")

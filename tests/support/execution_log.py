@@ -34,11 +34,11 @@ class Line:
     """Microseconds since the epoch, as the store counts."""
 
 
-def note(ledger: str | Path, word: str) -> None:
+def note(execution_log: str | Path, word: str) -> None:
     """Append a line about the running job."""
     claimed = current_job()._claimed
     line = f"{word} {claimed.id} {claimed.claim} {os.getpid()} {time.monotonic_ns()} {time.time_ns() // 1000}\n"
-    descriptor = os.open(ledger, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
+    descriptor = os.open(execution_log, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
     try:
         os.write(descriptor, line.encode())
     finally:
@@ -46,17 +46,17 @@ def note(ledger: str | Path, word: str) -> None:
 
 
 @contextmanager
-def noted(ledger: str | Path) -> Iterator[None]:
+def noted(execution_log: str | Path) -> Iterator[None]:
     """A line at the start and one at the end, whatever the end."""
-    note(ledger, "start")
+    note(execution_log, "start")
     try:
         yield
     finally:
-        note(ledger, "end")
+        note(execution_log, "end")
 
 
-def lines(ledger: str | Path) -> list[Line]:
-    path = Path(ledger)
+def lines(execution_log: str | Path) -> list[Line]:
+    path = Path(execution_log)
     if not path.exists():
         return []
     found = []
@@ -66,19 +66,19 @@ def lines(ledger: str | Path) -> list[Line]:
     return found
 
 
-def starts(ledger: str | Path, job: str = "") -> int:
+def starts(execution_log: str | Path, job: str = "") -> int:
     """How many bodies began, of all jobs or of one."""
-    return _count(ledger, f"start {job}")
+    return _count(execution_log, f"start {job}")
 
 
-def ends(ledger: str | Path, job: str = "") -> int:
-    return _count(ledger, f"end {job}")
+def ends(execution_log: str | Path, job: str = "") -> int:
+    return _count(execution_log, f"end {job}")
 
 
-def most_at_once(ledger: str | Path) -> int:
+def most_at_once(execution_log: str | Path) -> int:
     """The largest number of bodies that ran at the same moment."""
     now = most = 0
-    for line in sorted(lines(ledger), key=lambda line: (line.monotonic, line.word == "start")):
+    for line in sorted(lines(execution_log), key=lambda line: (line.monotonic, line.word == "start")):
         now += 1 if line.word == "start" else -1
         most = max(most, now)
     return most
@@ -96,7 +96,7 @@ class Account:
     """Jobs of which two bodies ran at once."""
 
 
-def account(app: Rota, ids: Sequence[str], ledger: str | Path, *, server_crashed: bool = False) -> Account:
+def account(app: Rota, ids: Sequence[str], execution_log: str | Path, *, server_crashed: bool = False) -> Account:
     """Check that no job is lost or left running, that no claim began twice, and that none began once its job was final.
 
     A server that crashes may forget the claims of its last moments, so after that only losses are looked for.
@@ -106,7 +106,7 @@ def account(app: Rota, ids: Sequence[str], ledger: str | Path, *, server_crashed
     assert not missing, f"{len(missing)} of {len(ids)} jobs are gone, {missing[0]} among them"
     running = [row for row in rows.values() if row.state is State.RUNNING]
     assert not running, f"{len(running)} jobs are left running, for example {running[0]}"
-    told = lines(ledger)
+    told = lines(execution_log)
     claims = Counter((line.job, line.claim) for line in told if line.word == "start")
     twice = [claim for claim, times in claims.items() if times > 1]
     assert server_crashed or not twice, f"{len(twice)} claims began more than once, for example {twice[0]}"
@@ -142,6 +142,6 @@ def _overlap(of_job: list[Line]) -> bool:
     return any(later < end for (_, end), (later, _) in pairwise(sorted(spans)))
 
 
-def _count(ledger: str | Path, text: str) -> int:
-    path = Path(ledger)
+def _count(execution_log: str | Path, text: str) -> int:
+    path = Path(execution_log)
     return path.read_bytes().count(text.encode()) if path.exists() else 0

@@ -1,4 +1,4 @@
-"""Bodies and hooks of both kinds, and running one job to its end: what tests of hooks share."""
+"""Helpers for tests of hooks: sync and async tasks and hooks, and running one job to its end."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def work(app: Rota, task: Task[..., Any, Any]) -> str:
     return f"{job.status}: {job.reason}" if job.reason else job.status.value
 
 
-def bodies(app: Rota, body: Body, **options: Any) -> list[Task[..., Any, Any]]:
-    """The same body as a plain function and as a coroutine function."""
+def sync_and_async_tasks(app: Rota, body: Body, **options: Any) -> list[Task[..., Any, Any]]:
+    """Declare a sync task and an async task that both call `body`."""
 
     async def coroutine() -> Any:
         await asyncio.sleep(0)
@@ -35,7 +35,7 @@ def bodies(app: Rota, body: Body, **options: Any) -> list[Task[..., Any, Any]]:
     return [app.task(name="plain", **options)(plain), app.task(name="coroutine", **options)(coroutine)]
 
 
-def arounds(name: str, told: list[str]) -> list[Any]:
+def around_hooks(name: str, told: list[str]) -> list[Any]:
     """The same hook as a generator function and as an asynchronous one."""
 
     def plain(job: CurrentJob) -> Iterator[None]:

@@ -13,14 +13,14 @@ app = Rota(os.environ.get("FAULT_URL", "memory://"))
 
 
 @app.task(name="limited", at_most_once=True, concurrency=1)
-def limited(ledger: str, seconds: float) -> None:
-    note(ledger, "start")
+def limited(execution_log: str, seconds: float) -> None:
+    note(execution_log, "start")
     time.sleep(seconds)
 
 
 @app.task(name="paced process", at_most_once=True, isolated=True, rate="5/s")
-def paced_process(ledger: str) -> None:
-    note(ledger, "start")
+def paced_process(execution_log: str) -> None:
+    note(execution_log, "start")
 
 
 @app.on_failure

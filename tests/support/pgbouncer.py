@@ -116,7 +116,7 @@ class Bouncer:
 
 
 @contextmanager
-def bouncing(server: Path, **settings: str | int) -> Iterator[Bouncer]:
+def running_pgbouncer(server: Path, **settings: str | int) -> Iterator[Bouncer]:
     bouncer = Bouncer(server, **settings)
     try:
         bouncer.start()

@@ -17,7 +17,7 @@ from playwright.sync_api import Page, expect
 
 from guestbook.browser.visits import Visits, accessible
 from support.browser import Driven
-from support.chromium import NAMES, chromium, debians
+from support.chromium import NAMES, chromium, debian_chromium
 
 pytestmark = pytest.mark.slow
 
@@ -133,4 +133,4 @@ def test_a_chromium_of_the_machine_is_taken_first(tmp_path: Path) -> None:
 
 def test_a_system_without_chromium_gets_the_remedy() -> None:
     with pytest.raises(RuntimeError, match=r"the tests need Chromium.*put a Chromium on the PATH"):
-        debians({"ID": "fedora"})
+        debian_chromium({"ID": "fedora"})

@@ -54,8 +54,8 @@ def has_exited(pid: int) -> bool:
         return True
 
 
-def grown(count: Callable[[], int], total: int, within: float = PATIENCE) -> None:
-    """Wait until `count` answers so many, however long that takes as long as it grows; it may rest for `within` seconds."""
+def wait_for_count(count: Callable[[], int], total: int, within: float = PATIENCE) -> None:
+    """Wait until `count` reaches `total`. Fail only if it does not grow for `within` seconds."""
     now = count()
     while now < total:
         now = eventually(lambda now=now: found if (found := count()) > now else 0, within)
@@ -78,7 +78,7 @@ def working(app: Rota, **options: Any) -> Iterator[Worker]:
 
 
 @contextmanager
-def room_for_files(number: int) -> Iterator[None]:
+def open_file_allowance(number: int) -> Iterator[None]:
     """This process can open so many files more."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     highest = max(int(each.name) for each in Path("/proc/self/fd").iterdir()) + number

@@ -55,7 +55,7 @@ def test_abandon_fails_the_job_whatever_attempts_are_left(clocked: Rota) -> None
     assert (job.refresh().status, job.attempt, job.max_attempts) == (State.FAILED, 1, 5)
 
 
-def test_a_signal_is_honoured_out_of_a_group_of_tasks(clocked: Rota) -> None:
+def test_a_control_exception_is_honoured_inside_an_exception_group(clocked: Rota) -> None:
     async def part() -> None:
         raise Abandon("order 42 was refunded")
 
@@ -89,7 +89,7 @@ def test_snooze_uses_no_attempt(clocked: Rota, clock: Clock) -> None:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("signal", [Retry, Snooze])
-def test_a_signal_with_an_impossible_wait_is_a_failure_that_reports_it(clocked: Rota, signal: Any) -> None:
+def test_a_control_exception_with_an_invalid_delay_is_a_failure_with_a_clear_error(clocked: Rota, signal: Any) -> None:
     clocked.task(name="t", max_attempts=1)(lambda: signal(-1))
     job = clocked.send("t")
     clocked.run_one()
@@ -97,7 +97,7 @@ def test_a_signal_with_an_impossible_wait_is_a_failure_that_reports_it(clocked: 
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_that_reports_it(clocked: Rota) -> None:
+def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_with_a_clear_error(clocked: Rota) -> None:
     clocked.task(name="t", max_attempts=1)(lambda: Retry(5, limit=7))  # type: ignore[arg-type]
     job = clocked.send("t")
     clocked.run_one()
@@ -127,7 +127,7 @@ POLICIES: dict[str, tuple[Any, Sequence[BaseException], Sequence[float | None]]]
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("name", POLICIES)
-def test_the_next_attempt_is_due_when_the_policy_reports(clocked: Rota, clock: Clock, name: str) -> None:
+def test_the_policy_decides_when_the_next_attempt_is_due(clocked: Rota, clock: Clock, name: str) -> None:
     policy, errors, waits = POLICIES[name]
     job = raising(clocked, *errors, retry=policy)
     for wait in waits:

@@ -64,7 +64,7 @@ def test_progress_is_in_the_row_afterwards(app: Rota, fails: bool) -> None:
     assert json.loads(job.row.progress or "") == {"done": 2, "total": 10, "note": "packing", "at": ANY}
 
 
-def test_no_note_makes_a_job_fail(app: Rota) -> None:
+def test_no_progress_note_makes_a_job_fail(app: Rota) -> None:
     @app.task
     def work(number: int) -> None:
         current_job().progress(0.5, None, NOTES[number])

@@ -39,7 +39,7 @@ def refused(task: Any, **options: Any) -> str:
 
 
 @pytest.mark.parametrize("delay", [-1, float("nan"), "soon", True, timedelta(seconds=-1)])
-def test_a_delay_that_is_no_span_is_refused(task: Any, delay: Any) -> None:
+def test_a_delay_that_is_not_a_duration_is_refused(task: Any, delay: Any) -> None:
     assert refused(task, delay=delay).startswith(f"delay={delay!r} is ")
 
 
@@ -51,7 +51,7 @@ def test_a_time_without_a_zone_is_refused(task: Any) -> None:
 
 
 @pytest.mark.parametrize("moment", ["tomorrow", 1_900_000_000, NOON.date()])
-def test_what_is_no_time_is_refused(task: Any, moment: Any) -> None:
+def test_an_invalid_time_is_refused(task: Any, moment: Any) -> None:
     cause = "timestamp: write" if isinstance(moment, str) else "datetime: pass an aware datetime"
     assert refused(task, run_at=moment).startswith(f"run_at={moment!r} is not a {cause}")
 
@@ -66,12 +66,12 @@ def test_a_delay_and_a_time_together_are_refused(task: Any) -> None:
 
 @pytest.mark.parametrize("name", NO_NAMES)
 @pytest.mark.parametrize("option", ["queue", "key"])
-def test_what_can_be_no_name_is_refused_before_anything_is_stored(task: Any, option: str, name: Any) -> None:
+def test_an_invalid_name_is_refused_before_anything_is_stored(task: Any, option: str, name: Any) -> None:
     assert refused(task, **{option: name}).startswith(f"{option}=")
 
 
 @pytest.mark.parametrize("name", NO_NAMES)
-def test_a_task_is_not_called_what_can_be_no_name(quiet: Rota, name: Any) -> None:
+def test_an_invalid_task_name_is_refused(quiet: Rota, name: Any) -> None:
     with pytest.raises(ConfigError, match=r"^task="):
         quiet.send(name)
 
@@ -96,12 +96,12 @@ def test_a_refused_option_leaves_the_bound_task_as_it_was(quiet: Rota) -> None:
     assert (job.queue, job.priority) == ("mail", 3)
 
 
-def test_what_is_left_out_stays_as_it_was(task: Any) -> None:
+def test_omitted_options_keep_their_values(task: Any) -> None:
     job = task.using(queue="mail", priority=3).using(max_attempts=2).using(priority=-7).enqueue()
     assert (job.queue, job.priority, job.max_attempts) == ("mail", -7, 2)
 
 
-def test_the_latest_word_on_time_counts(task: Any) -> None:
+def test_the_last_delay_or_time_given_wins(task: Any) -> None:
     assert task.using(run_at=NOON).using(delay=0).enqueue().status is State.QUEUED
     assert task.using(delay=5).using(run_at=NOON).enqueue().run_at == NOON
 
@@ -116,7 +116,7 @@ def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_unusual_names_go_the_whole_way_on_every_store(app: Rota) -> None:
+def test_unusual_names_round_trip_on_every_store(app: Rota) -> None:
     ran = []
     for name in WORDS:
         body = app.task(name=name)(ran.append)
@@ -131,7 +131,7 @@ def test_unusual_names_go_the_whole_way_on_every_store(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_what_can_be_no_name_is_refused_in_filters_by_the_same_rule(app: Rota) -> None:
+def test_an_invalid_name_is_refused_in_filters_by_the_same_rule(app: Rota) -> None:
     for name in NO_NAMES:
         for kind in ("queue", "task", "key"):
             which: dict[str, Any] = {kind: name}

@@ -89,7 +89,7 @@ def test_a_task_function_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app:
 
 
 @pytest.mark.all_stores
-def test_each_of_many_carries_it(app: Rota) -> None:
+def test_each_job_of_a_bulk_enqueue_carries_the_context(app: Rota) -> None:
     seen = seen_by(app)
     with setting(tenant="acme"):
         app.tasks["plain"].enqueue_many([()] * 3)
@@ -182,7 +182,7 @@ def test_in_eager_mode_it_is_the_same(tmp_path: Path) -> None:
     assert seen == [("acme", "none")] * 2
 
 
-def test_it_goes_along_within_a_transaction_of_the_callers_own(jobs_db: Path) -> None:
+def test_the_context_is_stored_in_the_callers_transaction_too(jobs_db: Path) -> None:
     with Rota(f"sqlite:///{jobs_db}", context=[tenant]) as app:
         seen = seen_by(app)
         app.store.open()
@@ -194,7 +194,7 @@ def test_it_goes_along_within_a_transaction_of_the_callers_own(jobs_db: Path) ->
     assert seen == [("acme", "none")]
 
 
-def test_what_is_not_declared_where_the_task_function_runs_is_passed_over(store_url: str) -> None:
+def test_a_variable_that_the_worker_does_not_declare_is_ignored(store_url: str) -> None:
     with Rota(store_url, context=[tenant, request]) as app, setting(tenant="acme", request="r"):
         app.named("plain").enqueue()
         app.named("plain").enqueue()
@@ -239,7 +239,7 @@ def test_what_is_not_declared_where_the_task_function_runs_is_passed_over(store_
         "a dict of another class",
     ],
 )
-def test_what_would_not_come_back_is_refused_at_the_enqueue(app: Rota, value: object, message: str) -> None:
+def test_a_value_that_would_not_round_trip_is_refused_at_the_enqueue(app: Rota, value: object, message: str) -> None:
     seen_by(app)
     with setting(tenant=value, request="fine"), pytest.raises(ArgumentsError) as refused:
         app.tasks["plain"].enqueue()

@@ -223,7 +223,7 @@ def test_wait_gives_up_at_its_timeout(app: Rota) -> None:
     assert time.monotonic() - begun >= 0.2
 
 
-def test_the_timeout_of_wait_is_a_span(app: Rota) -> None:
+def test_the_timeout_of_wait_is_a_duration(app: Rota) -> None:
     job = app.send("t")
     for timeout in (-1, float("nan"), "soon"):
         with pytest.raises(ConfigError, match=r"^timeout="):
@@ -237,7 +237,7 @@ def test_waiting_for_a_finished_job_returns_at_once(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_waiting_for_a_job_that_goes_is_reported(app: Rota) -> None:
+def test_waiting_for_a_job_that_is_deleted_is_reported(app: Rota) -> None:
     job = app.send("t")
     app.delete(job.id)
     with pytest.raises(JobNotFound):

@@ -150,7 +150,7 @@ def in_doubt(task: Target, option: str) -> None:
             check(task)
 
 
-def test_what_ran_once_still_reports_when_it_was_to_be_due(shop_anywhere: Shop, clock: Clock) -> None:
+def test_a_job_that_ran_once_still_reports_its_due_time(shop_anywhere: Shop, clock: Clock) -> None:
     task = shop_anywhere.send_receipt
     task.using(delay=60).enqueue(1)
     clock.move(minutes=2)
@@ -275,7 +275,7 @@ def test_a_task_without_its_code_is_matched_by_position(shop: Shop) -> None:
     assert "argument 2: 2, expected 3" in str(error.value)
 
 
-def test_what_no_job_could_be_is_refused(shop: Shop) -> None:
+def test_a_filter_that_no_job_could_match_is_refused(shop: Shop) -> None:
     with pytest.raises(ArgumentsError, match="order_id"):
         assert_not_enqueued(shop.send_receipt, "forty-two")
     with pytest.raises(ConfigError, match="is not a task"):

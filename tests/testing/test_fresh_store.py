@@ -40,7 +40,7 @@ def test_the_examples_run(module: str) -> None:
     assert (result.failed, result.attempted > 0) == (0, True)
 
 
-def test_the_app_is_on_an_empty_store_and_then_what_it_was(shop_anywhere: Shop) -> None:
+def test_the_app_gets_an_empty_store_and_is_restored_afterwards(shop_anywhere: Shop) -> None:
     before = shop_anywhere.send_receipt.enqueue(1)
     url = shop_anywhere.app.url
     with fresh_store(shop_anywhere.app) as app:
@@ -52,7 +52,7 @@ def test_the_app_is_on_an_empty_store_and_then_what_it_was(shop_anywhere: Shop) 
     assert (shop_anywhere.app.url, shop_anywhere.app.clock) == (url, None)
 
 
-def test_the_store_need_not_be_there_that_the_app_was_declared_on() -> None:
+def test_the_apps_own_store_need_not_exist() -> None:
     app = Rota("postgresql://nobody@/none?host=/nowhere")
     with fresh_store(app):
         app.send("elsewhere")
@@ -106,7 +106,7 @@ def test_a_store_with_jobs_is_refused(shop: Shop, tmp_path: Path) -> None:
         (lambda shop: fresh_store(shop.app, clock=START), r"clock=datetime.*: pass a rota\.testing\.Clock"),
     ],
 )
-def test_what_is_no_app_no_url_and_no_clock_is_refused_with_a_clear_error(shop: Shop, given: Any, said: str) -> None:
+def test_an_invalid_app_url_or_clock_is_refused_with_a_clear_error(shop: Shop, given: Any, said: str) -> None:
     with pytest.raises(ConfigError, match=said), given(shop):
         pass
 
@@ -152,7 +152,7 @@ def test_blocks_nest(shop: Shop) -> None:
         assert enqueued(shop.app) == [outer]
 
 
-def test_an_eager_app_keeps_its_jobs_meanwhile() -> None:
+def test_an_eager_app_stores_its_jobs_inside_the_block() -> None:
     app = Rota(eager=True)
     ran = []
     task = app.task(name="count")(lambda: ran.append(1))
@@ -183,12 +183,12 @@ def test_jobs_that_the_app_deletes_as_they_finish_stay_meanwhile(tmp_path: Path)
     app.close()
 
 
-def test_a_worker_may_work_it(shop: Shop) -> None:
+def test_a_worker_can_run_on_a_fresh_store(shop: Shop) -> None:
     with fresh_store(shop.app), shop.app.beside():
         shop.close_order.enqueue(7).wait(30)
 
 
-def test_all_goes_by_the_clock(shop_anywhere: Shop) -> None:
+def test_everything_uses_the_given_clock(shop_anywhere: Shop) -> None:
     clock = Clock(START)
     with fresh_store(shop_anywhere.app, clock=clock) as app:
         job = shop_anywhere.send_receipt.using(delay=3600).enqueue(1)
@@ -198,7 +198,7 @@ def test_all_goes_by_the_clock(shop_anywhere: Shop) -> None:
         assert str(app.run_one()) == "ran shop.send_receipt"
 
 
-def test_a_clock_moves_by_whatever_a_span_is_given_in() -> None:
+def test_a_clock_moves_by_any_form_of_duration() -> None:
     clock = Clock(START)
     clock.move(1)
     clock.move(timedelta(minutes=1))
@@ -301,7 +301,7 @@ def test_coroutines_run_a_period_without_blocking_their_loop(shop: Shop) -> None
         assert asyncio.run(check()) == ["ran nap"]
 
 
-def test_only_a_clock_that_can_be_moved_is(shop: Shop) -> None:
+def test_drain_through_needs_a_test_clock_a_store_and_a_forward_move(shop: Shop) -> None:
     with pytest.raises(ConfigError, match=r"rota\.testing\.Clock"):
         drain_through(shop.app, 1)
     shop.app.clock = Clock(START)
@@ -321,7 +321,7 @@ def test_only_a_clock_that_can_be_moved_is(shop: Shop) -> None:
         (timedelta(days=3_000_000), {}, "from 2030-01-01T00:00:00.00:00 is outside the years 1 to 9999"),
     ],
 )
-def test_a_span_that_is_none_is_refused_with_a_clear_error(shop: Shop, span: Any, units: dict[str, float], said: str) -> None:
+def test_an_invalid_duration_is_refused_with_a_clear_error(shop: Shop, span: Any, units: dict[str, float], said: str) -> None:
     shop.app.clock = clock = Clock(START)
     with pytest.raises(ConfigError, match=said):
         clock.move(span, **units)

@@ -18,7 +18,7 @@ from opentelemetry.trace import SpanKind, StatusCode
 from rota import ArgumentsError, ConfigError, Rota, Snooze, StoreError, current_job
 from rota.tracing import instrument
 from support.app_helpers import claimed
-from support.hook_helpers import bodies
+from support.hook_helpers import sync_and_async_tasks
 from support.workers import eventually, working
 from support.workflows import Flow
 
@@ -61,7 +61,9 @@ def test_an_attempt_starts_a_trace_with_a_link_to_its_enqueue(app, provider, spa
 def test_a_worker_traces_sync_and_async_tasks(memory, provider, spans):
     instrument(memory, tracer_provider=provider)
     current = {}
-    tasks = bodies(memory, lambda: current.update({current_job().id: trace.get_current_span().get_span_context().span_id}))
+    tasks = sync_and_async_tasks(
+        memory, lambda: current.update({current_job().id: trace.get_current_span().get_span_context().span_id})
+    )
 
     async def enqueue():
         await asyncio.gather(*(task.aenqueue() for task in tasks for _ in range(5)))

@@ -42,7 +42,7 @@ def gate() -> Iterator[Gate]:
 
 
 @pytest.fixture(autouse=True)
-def sooner(monkeypatch: pytest.MonkeyPatch) -> None:
+def fast_loop_watchdog(monkeypatch: pytest.MonkeyPatch) -> None:
     """The loop counts as blocked after two looks in half a second: that it may take five only makes tests long."""
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.5)
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER_AT_SHUTDOWN", 0.5)

@@ -18,8 +18,8 @@ __all__ = ["effects_url", "jobs_db", "postgres_url", "shop_db", "start_timeout"]
 
 
 @pytest.fixture(autouse=True)
-def lively(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Workers beat ten times a second while jobs run, in place of once: about so long a cancel takes to arrive."""
+def frequent_heartbeats(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Send ten heartbeats a second while jobs run, instead of one, so that a cancellation arrives sooner."""
     monkeypatch.setattr("rota.worker.heartbeat._BUSY_INTERVAL", 0.1)
 
 
@@ -39,20 +39,20 @@ def isolated(store_url: str) -> Iterator[Rota]:
 
 @pytest.fixture
 def endless_import(store_url: str) -> Iterator[Rota]:
-    """The app of `never_imported`, whose isolated tasks' processes never get to a body."""
+    """The app of `never_imported`, whose isolated tasks' processes never reach the task function."""
     never_imported.app.url = store_url
     with never_imported.app as app:
         yield app
 
 
 @pytest.fixture
-def ledger(tmp_path: Path) -> Path:
+def execution_log(tmp_path: Path) -> Path:
     return tmp_path / "ledger"
 
 
 @pytest.fixture
 def go() -> Iterator[threading.Event]:
-    """Lets go whatever waits for it, at the end of the test at the latest."""
+    """An event for task functions to wait for. It is set at the end of the test at the latest."""
     event = threading.Event()
     yield event
     event.set()

@@ -69,51 +69,51 @@ def end_by(how: str) -> None:
 
 
 @app.task(isolated=True, timeout=0.1, retry=0, max_attempts=2)
-def overrun(ledger: str) -> None:
-    with noted(ledger):
+def overrun(execution_log: str) -> None:
+    with noted(execution_log):
         while True:
             time.sleep(0.01)
 
 
 @app.task(isolated=True)
-def endless(ledger: str) -> None:
+def endless(execution_log: str) -> None:
     current_job().progress(1, 3, "on its way")
-    with noted(ledger):
+    with noted(execution_log):
         while True:
             time.sleep(0.01)
 
 
 @app.task(isolated=True)
-def until_there_isolated(ledger: str, go: str) -> None:
-    until_there(ledger, go)
+def until_there_isolated(execution_log: str, go: str) -> None:
+    until_there(execution_log, go)
 
 
 @app.task
-def until_there_plain(ledger: str, go: str) -> None:
-    until_there(ledger, go)
+def until_there_plain(execution_log: str, go: str) -> None:
+    until_there(execution_log, go)
 
 
 @app.task
-async def until_there_async(ledger: str, go: str) -> None:
-    note(ledger, "start")
+async def until_there_async(execution_log: str, go: str) -> None:
+    note(execution_log, "start")
     while not os.access(go, os.F_OK):  # noqa: ASYNC110  # a file, for it is what the three kinds of bodies can share
         await asyncio.sleep(0.005)
-    note(ledger, "end")
+    note(execution_log, "end")
 
 
-def until_there(ledger: str, go: str) -> None:
-    with noted(ledger):
+def until_there(execution_log: str, go: str) -> None:
+    with noted(execution_log):
         while not Path(go).exists():
             time.sleep(0.005)
 
 
 @app.task(isolated=True, retry=0, max_attempts=2)
-def in_steps(ledger: str, crashes: int = 0) -> None:
+def in_steps(execution_log: str, crashes: int = 0) -> None:
     """Run steps for ever, or crash once after each of so many."""
     for n in range(crashes or 10**6):
-        before = starts(ledger)
-        current_job().step(f"turn {n}", note, ledger, "start")
-        if crashes and starts(ledger) > before:
+        before = starts(execution_log)
+        current_job().step(f"turn {n}", note, execution_log, "start")
+        if crashes and starts(execution_log) > before:
             os._exit(1)
 
 

@@ -153,10 +153,10 @@ def test_ctrl_c_in_a_drain_fails_it(app: Rota) -> None:
 @pytest.mark.parametrize("task", ["coroutine", "process"])
 @pytest.mark.slow(unless="coroutine")
 @pytest.mark.full(unless="sqlite|coroutine")
-def test_the_shutdown_timeout_fails_it(once: Rota, ledger: Path, task: str) -> None:
-    job = once.send(task, str(ledger), 600)
+def test_the_shutdown_timeout_fails_it(once: Rota, execution_log: Path, task: str) -> None:
+    job = once.send(task, str(execution_log), 600)
     with working(once, shutdown_timeout=0):
-        eventually(lambda: starts(ledger))
+        eventually(lambda: starts(execution_log))
     assert (job.refresh().status, job.row.reason) == (State.FAILED, "interrupted: the worker was shut down")
 
 
@@ -198,7 +198,7 @@ def test_a_killed_isolated_process_fails_it(once: Rota) -> None:
 @pytest.mark.parametrize("task", ["thread", "coroutine", "process"])
 @pytest.mark.parametrize("reply", ["late", "lost"])
 @pytest.mark.slow(unless="late-thread|lost-coroutine")
-def test_a_stop_while_the_start_is_recorded_releases_it(once: Rota, ledger: Path, task: str, reply: str) -> None:
+def test_a_stop_while_the_start_is_recorded_releases_it(once: Rota, execution_log: Path, task: str, reply: str) -> None:
     def stop() -> None:
         if not worker.wait(0):
             worker.request_stop(60)
@@ -207,13 +207,13 @@ def test_a_stop_while_the_start_is_recorded_releases_it(once: Rota, ledger: Path
                 raise StoreUnavailable("the reply was lost")
 
     observe(once, stop)
-    job = once.send(task, str(ledger), 0)
+    job = once.send(task, str(execution_log), 0)
     worker = Worker(once)
     worker.start()
     assert worker.wait(60)
-    assert (job.refresh().status, job.attempt, starts(ledger)) == (State.QUEUED, 0, 0)
+    assert (job.refresh().status, job.attempt, starts(execution_log)) == (State.QUEUED, 0, 0)
     once.drain()
-    assert (job.refresh().status, starts(ledger)) == (State.SUCCEEDED, 1)
+    assert (job.refresh().status, starts(execution_log)) == (State.SUCCEEDED, 1)
 
 
 @IN_MEMORY
@@ -241,13 +241,13 @@ def test_a_lost_reply_neither_blocks_the_loop_nor_repeats_the_job(app: Rota, go:
 
 
 @IN_MEMORY
-def test_a_job_that_was_requeued_after_its_start_fails(once: Rota, ledger: Path) -> None:
-    job = once.send("thread", str(ledger), 0)
+def test_a_job_that_was_requeued_after_its_start_fails(once: Rota, execution_log: Path) -> None:
+    job = once.send("thread", str(execution_log), 0)
     worker, claim = claimed(once)
     once.store.record_starts(worker, [Start(claim.id, claim.claim, at_most_once=True)])  # type: ignore[attr-defined]
     finish(once.store, worker, claim, OUTCOMES["released"])
     with working(once):
-        assert (job.wait(60).status, starts(ledger)) == (State.FAILED, 0)
+        assert (job.wait(60).status, starts(execution_log)) == (State.FAILED, 0)
 
 
 @IN_MEMORY
@@ -264,7 +264,7 @@ def test_a_store_that_records_no_starts_is_refused_only_this_option(app: Rota) -
 
 
 def paced(app: Rota, kind: str, rate: str, **options: Any) -> None:
-    """Declare the task `paced`, which logs its start and takes the ledger and a duration."""
+    """Declare the task `paced`, which logs its start and takes the execution log and a duration."""
     function = {"thread": at_most_once_tasks.in_thread, "coroutine": at_most_once_tasks.in_coroutine}[kind].function
     app.task(name="paced", rate=rate, **options)(function)
 
@@ -273,13 +273,15 @@ def paced(app: Rota, kind: str, rate: str, **options: Any) -> None:
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])
 @pytest.mark.parametrize("options", [{"max_attempts": 1}, {"at_most_once": True}], ids=str)
 @pytest.mark.slow(unless="once.*thread")
-def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, kind: str, options: dict[str, Any]) -> None:
+def test_a_write_that_is_always_slow_lets_jobs_start(
+    app: Rota, execution_log: Path, kind: str, options: dict[str, Any]
+) -> None:
     observe(app, lambda: time.sleep(0.06))
     paced(app, kind, "10/s", **options)
-    jobs = app.named("paced").enqueue_many([(str(ledger), 0)] * 3)
+    jobs = app.named("paced").enqueue_many([(str(execution_log), 0)] * 3)
     with working(app):
         assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
-    assert starts(ledger) == 3
+    assert starts(execution_log) == 3
 
 
 @pytest.mark.parametrize("kind", ["thread", "coroutine"])
@@ -287,24 +289,24 @@ def test_a_write_that_is_always_slow_lets_jobs_start(app: Rota, ledger: Path, ki
 @pytest.mark.slow(unless="max.*thread|once.*coroutine")
 @pytest.mark.full(unless="sqlite|once.*thread")
 def test_a_job_that_misses_its_time_keeps_no_recorded_start(
-    app: Rota, ledger: Path, kind: str, options: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+    app: Rota, execution_log: Path, kind: str, options: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rota.execution.limits.start_times._reserve_again", lambda _: False)  # no other start time is free
     stalls = [0.4]
     observe(app, lambda: time.sleep(stalls.pop() if stalls else 0))
     paced(app, kind, "1/s", **options)
-    job = app.send("paced", str(ledger), 0)
+    job = app.send("paced", str(execution_log), 0)
     with working(app):
-        assert (job.wait(60).status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
+        assert (job.wait(60).status, job.attempt, starts(execution_log)) == (State.SUCCEEDED, 1, 1)
     assert app.store.attempts(job.id)[0].outcome == "released"
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.slow
-def test_an_isolated_job_starts_once_although_every_write_makes_it_late(store_url: str, ledger: Path) -> None:
+def test_an_isolated_job_starts_once_although_every_write_makes_it_late(store_url: str, execution_log: Path) -> None:
     limited_once_tasks.app.url = store_url
     with limited_once_tasks.app as app:
         observe(app, lambda: time.sleep(0.2))
-        job = app.send("paced process", str(ledger))
+        job = app.send("paced process", str(execution_log))
         with working(app):
-            assert (job.wait(60).status, job.attempt, starts(ledger)) == (State.SUCCEEDED, 1, 1)
+            assert (job.wait(60).status, job.attempt, starts(execution_log)) == (State.SUCCEEDED, 1, 1)

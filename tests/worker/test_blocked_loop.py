@@ -15,12 +15,12 @@ from rota.worker.runners import loop_watchdog
 from stores.test_custom_stores import MakeApp, make_app
 from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker.blocked_loop import Gate, gate, is_blocked, sooner
+from worker.blocked_loop import Gate, fast_loop_watchdog, gate, is_blocked
 from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
 
-__all__ = ["gate", "make_app", "sooner"]  # fixtures
+__all__ = ["fast_loop_watchdog", "gate", "make_app"]  # fixtures
 
 
 @pytest.mark.all_stores

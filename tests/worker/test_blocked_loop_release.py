@@ -14,12 +14,12 @@ from rota.worker import Worker
 from rota.worker.runners import loop_watchdog
 from support.patience import PATIENCE
 from support.workers import eventually, working
-from worker.blocked_loop import Gate, gate, is_blocked, sooner
+from worker.blocked_loop import Gate, fast_loop_watchdog, gate, is_blocked
 from worker.timers import StartTimeout
 
 pytestmark = pytest.mark.slow
 
-__all__ = ["gate", "sooner"]  # fixtures
+__all__ = ["fast_loop_watchdog", "gate"]  # fixtures
 
 
 @pytest.fixture

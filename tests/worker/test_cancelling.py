@@ -81,7 +81,7 @@ def test_jobs_on_a_queue_that_the_caller_never_named_are_cancelled(store_url: st
                 assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_a_plain_task_function_may_look_and_end(app: Rota) -> None:
+def test_a_sync_task_function_may_check_for_a_cancel_and_end(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task
@@ -137,12 +137,12 @@ def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_star
 
 
 @pytest.mark.all_stores
-def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None:
+def test_a_cancel_is_either_in_time_or_too_late(app: Rota, execution_log: Path) -> None:
     """Cancels race the claims: what was answered `cancelled` never begins."""
 
     @app.task
     def quick() -> None:
-        with noted(ledger):
+        with noted(execution_log):
             pass
 
     jobs = quick.enqueue_many([()] * 100)
@@ -161,14 +161,14 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, ledger: Path) -> None
             thread.join(60)
         for job in jobs:
             job.wait(PATIENCE)
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert done.repeated == {}
-    begun = starts(ledger)
+    begun = starts(execution_log)
     in_time = [job for job, answer in answers.items() if answer is State.CANCELLED]
     assert len(answers) == 100
     for job in in_time:
         assert app.get(job).status is State.CANCELLED
-    assert not any(starts(ledger, job) for job in in_time[:50])
+    assert not any(starts(execution_log, job) for job in in_time[:50])
     assert begun + len(in_time) <= 100
 
 

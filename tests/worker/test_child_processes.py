@@ -37,10 +37,10 @@ def test_a_fork_does_not_keep_the_handler_of_the_server_that_embeds_the_worker(a
 
 
 @pytest.mark.slow
-def test_cancelling_an_isolated_job_ends_its_programs(app: Rota, ledger: Path) -> None:
+def test_cancelling_an_isolated_job_ends_its_programs(app: Rota, execution_log: Path) -> None:
     with working(app):
-        job = tasks.run_programs.enqueue(str(ledger), detach=True)
-        pids = eventually(lambda: ledger.exists() and ledger.read_text().split())
+        job = tasks.run_programs.enqueue(str(execution_log), detach=True)
+        pids = eventually(lambda: execution_log.exists() and execution_log.read_text().split())
         job.cancel()
         assert job.wait(60).status is State.CANCELLED
         eventually(lambda: all(has_exited(int(pid)) for pid in pids))
@@ -48,8 +48,8 @@ def test_cancelling_an_isolated_job_ends_its_programs(app: Rota, ledger: Path) -
 
 @pytest.mark.parametrize("drained", [False, True])
 @pytest.mark.slow
-def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, ledger: Path, drained: bool) -> None:
-    job = tasks.keep_executor.enqueue(str(ledger))
+def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, execution_log: Path, drained: bool) -> None:
+    job = tasks.keep_executor.enqueue(str(execution_log))
     if drained:
         app.drain()
     else:
@@ -57,17 +57,17 @@ def test_an_isolated_process_exits_normally_and_closes_its_executor(app: Rota, l
             job.wait(60)
     pid, start_method = job.result()
     assert start_method == multiprocessing.get_start_method()
-    assert ledger.exists()
+    assert execution_log.exists()
     assert not psutil.pid_exists(pid)
 
 
 @pytest.mark.slow
-def test_an_idle_process_that_has_run_the_task_is_preferred(app: Rota, ledger: Path) -> None:
+def test_an_idle_process_that_has_run_the_task_is_preferred(app: Rota, execution_log: Path) -> None:
     with working(app):
-        first = tasks.process_id.enqueue(str(ledger))
-        eventually(Path(f"{ledger}.begun").exists)
+        first = tasks.process_id.enqueue(str(execution_log))
+        eventually(Path(f"{execution_log}.begun").exists)
         other = tasks.other_process_id.enqueue().wait(60).result()
-        ledger.touch()
+        execution_log.touch()
         assert first.wait(60).result() != other
         for _ in range(5):
             assert tasks.other_process_id.enqueue().wait(60).result() == other

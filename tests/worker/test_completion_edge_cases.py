@@ -210,7 +210,7 @@ class Older:
 
 
 @pytest.mark.parametrize("way", ["a worker", "inline"])
-def test_a_store_of_others_refuses_and_its_worker_goes_on(
+def test_a_custom_store_refuses_finish_within_and_its_worker_goes_on(
     app: Rota, way: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setattr(app._lazy_store, "_store", Older(app.store))

@@ -38,7 +38,7 @@ def test_a_worker_that_can_never_claim_ends_and_reports_it(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_can_never_heartbeat_ends_and_hands_its_jobs_back(
+def test_a_worker_that_can_never_heartbeat_exits_and_releases_its_jobs(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.heartbeat.FATAL_TRIES", 2)
@@ -168,7 +168,7 @@ def test_a_worker_whose_heartbeat_cannot_even_log_ends(store_url: str) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_slots_are_all_kept_by_task_functions_without_end_ends(
+def test_a_worker_whose_slots_are_all_hung_exits(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, start_timeout: StartTimeout
 ) -> None:
     """It would claim for ever what it can never begin; whoever started it starts another."""

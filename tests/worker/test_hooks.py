@@ -191,7 +191,7 @@ def test_a_cancelled_or_released_job_calls_no_hook(app: Rota) -> None:
 
 @pytest.mark.parametrize("max_attempts", [1, 2])
 @pytest.mark.all_stores
-def test_the_worker_that_takes_a_lost_job_back_reports_it(store_url: str, max_attempts: int) -> None:
+def test_the_worker_that_rescues_a_lost_job_reports_it(store_url: str, max_attempts: int) -> None:
     told: list[tuple[object, ...]] = []
     tenant: ContextVar[str] = ContextVar("tenant")
     with Rota(store_url, context=[tenant]) as app:
@@ -215,14 +215,14 @@ def test_the_worker_that_takes_a_lost_job_back_reports_it(store_url: str, max_at
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_an_uncounted_attempt_calls_no_hook(store_url: str, ledger: Path, go: threading.Event) -> None:
+def test_an_uncounted_attempt_calls_no_hook(store_url: str, execution_log: Path, go: threading.Event) -> None:
     """The lease of the first worker is taken while the body runs; what its body then comes to is another's to say."""
     told: list[str] = []
     with Rota(store_url) as first, Rota(store_url) as other:
 
         @first.task(name="t")
         def body() -> None:
-            with noted(ledger):
+            with noted(execution_log):
                 go.wait(PATIENCE)
 
         first.on_success(lambda job, result: told.append("first"))
@@ -230,7 +230,7 @@ def test_an_uncounted_attempt_calls_no_hook(store_url: str, ledger: Path, go: th
         other.on_success(lambda job, result: told.append("other"))
         with working(first, concurrency=1):  # so that it has no slot for the job once more
             job = first.send("t")
-            eventually(lambda: starts(ledger) == 1)
+            eventually(lambda: starts(execution_log) == 1)
             assert rescue_all(first) == [job.id]
             with working(other):
                 assert job.wait(PATIENCE).status is State.SUCCEEDED

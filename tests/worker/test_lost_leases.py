@@ -31,7 +31,7 @@ SHORT = 1.5
 @pytest.mark.slow(unless="coroutine-sqlite")
 def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone(
     store_url: str,
-    ledger: Path,
+    execution_log: Path,
     kind: str,
     caplog: pytest.LogCaptureFixture,
     start_timeout: StartTimeout,
@@ -48,11 +48,11 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
         return 0
 
     def plain() -> None:
-        with noted(ledger):
+        with noted(execution_log):
             go.wait(PATIENCE)
 
     async def coroutine() -> None:
-        note(ledger, "start")
+        note(execution_log, "start")
         await asyncio.sleep(PATIENCE)
 
     with Rota(store_url) as first, Rota(store_url) as other:
@@ -60,12 +60,12 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
         other.task(name="slow")(plain)
         with working(first, concurrency=1, lease=LEASE):
             job = first.send("slow")
-            eventually(lambda: starts(ledger) == 1)
+            eventually(lambda: starts(execution_log) == 1)
             start_timeout(job)
             assert ending.wait(PATIENCE)
             assert rescue_all(first) == [job.id]
             with working(other, concurrency=1, lease=LEASE) as heir:
-                eventually(lambda: starts(ledger) == 2)
+                eventually(lambda: starts(execution_log) == 2)
                 end.set()
                 eventually(lambda: "its outcome is not recorded" in caplog.text)
                 row = job.refresh().row
@@ -73,19 +73,19 @@ def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone
                 go.set()
                 assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert [attempt.outcome for attempt in job.attempts()] == ["lost"]
-        assert account(first, [job.id], ledger).starts == 2
+        assert account(first, [job.id], execution_log).starts == 2
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_stood_still_right_after_a_heartbeat_does_not_take_itself_for_lost(
-    app: Rota, ledger: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
+def test_a_worker_that_froze_right_after_a_heartbeat_does_not_consider_its_lease_lost(
+    app: Rota, execution_log: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is to look for lost workers next, and its own lease has run out meanwhile."""
     beat, stood_still = SqlStore.beat, threading.Event()
 
     @app.task(name="long")
     def long() -> None:
-        with noted(ledger):
+        with noted(execution_log):
             go.wait(PATIENCE)
 
     def stand_still(store: SqlStore, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
@@ -103,13 +103,13 @@ def test_a_worker_that_stood_still_right_after_a_heartbeat_does_not_take_itself_
         eventually(lambda: app.workers()[0].lease_until > machine_now())
         go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-    assert (job.attempt, starts(ledger)) == (1, 1)
+    assert (job.attempt, starts(execution_log)) == (1, 1)
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.slow
 def test_no_worker_is_taken_for_lost_when_the_machines_clock_is_set_forward(
-    store_url: str, ledger: Path, monkeypatch: pytest.MonkeyPatch
+    store_url: str, execution_log: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As after a sleep: every lease of a store that goes by this clock has run out at that moment."""
     seconds, nanoseconds, ahead = time.time, time.time_ns, [0]
@@ -122,12 +122,12 @@ def test_no_worker_is_taken_for_lost_when_the_machines_clock_is_set_forward(
 
             @app.task(name="long", max_attempts=1)
             def long() -> None:
-                with noted(ledger):
+                with noted(execution_log):
                     go.wait(PATIENCE)
 
             end.enter_context(working(app, lease=5.0, concurrency=1))  # a third of it is long enough for a beat
         job = apps[0].send("long")
-        eventually(lambda: starts(ledger) == 1)
+        eventually(lambda: starts(execution_log) == 1)
         rows = eventually(lambda: apps[0].workers() if len(apps[0].workers()) == len(apps) else [])
         joined = {worker.id: worker.lease_until for worker in rows}
         eventually(lambda: all(worker.lease_until > joined[worker.id] for worker in apps[0].workers()))
@@ -137,4 +137,4 @@ def test_no_worker_is_taken_for_lost_when_the_machines_clock_is_set_forward(
         go.set()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert {worker.id for worker in apps[0].workers()} == joined.keys()
-    assert (job.attempt, starts(ledger)) == (1, 1)
+    assert (job.attempt, starts(execution_log)) == (1, 1)

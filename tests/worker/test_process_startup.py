@@ -13,7 +13,7 @@ from rota import Rota
 from rota.model import State
 from support import never_imported, slowly_imported
 from support.patience import PATIENCE
-from support.workers import eventually, room_for_files, working
+from support.workers import eventually, open_file_allowance, working
 from worker import isolated_tasks
 
 pytestmark = pytest.mark.slow
@@ -44,7 +44,7 @@ def test_an_import_without_end_fails_at_the_limit_and_its_slot_goes_on(
 def test_a_job_is_released_if_no_process_can_be_started(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.end_by.enqueue("leave").wait(PATIENCE)  # so what it takes is loaded
-        with room_for_files(0):
+        with open_file_allowance(0):
             job = isolated_tasks.process_id.enqueue()
             eventually(lambda: job.refresh().row.excused > 0)
         assert (job.wait(PATIENCE).status, job.attempt) == (State.SUCCEEDED, 1)

@@ -25,11 +25,13 @@ def told(app: Rota, caplog: pytest.LogCaptureFixture, queues: Sequence[str] | No
 
 
 @pytest.mark.parametrize("queues", [None, ["mail"]])
-def test_queues_of_tasks_are_no_matter(app: Rota, caplog: pytest.LogCaptureFixture, queues: list[str] | None) -> None:
+def test_queues_that_tasks_declare_get_no_warning(
+    app: Rota, caplog: pytest.LogCaptureFixture, queues: list[str] | None
+) -> None:
     assert told(app, caplog, queues) == []
 
 
-def test_each_that_nobody_uses_is_named_and_served_all_the_same(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_each_unused_queue_gets_a_warning_and_is_still_served(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     app.send("elsewhere")
     said = told(app, caplog, ["mail", "mial", "reprots"])
     assert said == [
@@ -40,7 +42,7 @@ def test_each_that_nobody_uses_is_named_and_served_all_the_same(app: Rota, caplo
 
 
 @pytest.mark.parametrize("delay", [0, 3600])
-def test_one_with_jobs_that_wait_is_used(app: Rota, caplog: pytest.LogCaptureFixture, delay: float) -> None:
+def test_a_queue_with_waiting_jobs_gets_no_warning(app: Rota, caplog: pytest.LogCaptureFixture, delay: float) -> None:
     app.named("send").using(queue="bulk", delay=delay).enqueue()
     assert told(app, caplog, ["bulk", "mail"]) == []
 

@@ -112,6 +112,6 @@ def test_a_worker_warns_when_a_queues_slots_wait_for_that_queue(
         ({"prefetch": False}, "at least 0"),
     ],
 )
-def test_a_bound_that_cannot_be_meant_is_refused(app: Rota, options: dict[str, Any], message: str) -> None:
+def test_an_invalid_bound_is_refused(app: Rota, options: dict[str, Any], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
         Worker(app, **options)

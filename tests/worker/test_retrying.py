@@ -13,7 +13,7 @@ from support.patience import PATIENCE
 from support.workers import eventually, working
 
 
-def test_the_policy_reports_how_long_the_next_attempt_waits(app: Rota) -> None:
+def test_the_policy_decides_how_long_the_next_attempt_waits(app: Rota) -> None:
     @app.task(retry=[100, 200])
     def bad() -> None:
         raise ValueError("no")

@@ -14,7 +14,7 @@ from support.workers import eventually, working
 from worker.test_store_calls import Faulty, Plan
 
 
-def test_a_worker_whose_slots_are_taken_fires() -> None:
+def test_a_worker_without_a_free_slot_still_enqueues_scheduled_runs() -> None:
     clock, begun, go = Clock(), threading.Event(), threading.Event()
     with Rota("memory://", clock=clock) as app:
         task = app.task(name="long")(lambda: begun.set() or go.wait(60))
@@ -46,7 +46,7 @@ def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: typ
 
 @pytest.mark.parametrize(("operation", "calls"), [("schedules", 1), ("put_schedules", 0), ("fire", 0)])
 @pytest.mark.slow(unless="fire")
-def test_between_scheduled_runs_a_worker_looks_seldom_and_writes_nothing(operation: str, calls: int) -> None:
+def test_between_scheduled_runs_a_worker_polls_seldom_and_writes_nothing(operation: str, calls: int) -> None:
     plan = Plan(operation, 1_000, RuntimeError(), after=False)
     with Rota("memory://") as app:
         task = app.task(name="seldom")(lambda: None)

@@ -45,7 +45,7 @@ def test_a_stop_leaves_waiting_and_future_jobs_as_they_are(app: Rota) -> None:
     assert app.workers() == []
 
 
-def test_a_stop_by_its_program_speaks_of_no_signals(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_stop_from_code_logs_nothing_about_signals(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO", "rota")
     with working(app, shutdown_timeout=5):
         pass
@@ -87,7 +87,7 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -> None:
+def test_a_job_that_outlasts_the_shutdown_timeout_is_released_without_using_an_attempt(app: Rota) -> None:
     begun, go = threading.Semaphore(0), threading.Event()
 
     @app.task
@@ -110,30 +110,30 @@ def test_what_runs_on_after_the_time_is_released_without_an_attempt(app: Rota) -
 
 
 @pytest.mark.slow
-def test_an_isolated_task_function_is_killed_and_released(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_function_is_killed_and_released(isolated: Rota, execution_log: Path) -> None:
     with working(isolated, shutdown_timeout=0.2):
-        job = isolated_tasks.endless.enqueue(str(ledger))
-        eventually(lambda: starts(ledger) == 1)
+        job = isolated_tasks.endless.enqueue(str(execution_log))
+        eventually(lambda: starts(execution_log) == 1)
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_an_isolated_task_stops_between_steps(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_stops_between_steps(isolated: Rota, execution_log: Path) -> None:
     with working(isolated, shutdown_timeout=3600):
-        job = isolated_tasks.in_steps.enqueue(str(ledger))
-        eventually(lambda: starts(ledger))
-    assert (job.refresh().status, len(isolated.store.steps(job.id))) == (State.QUEUED, starts(ledger))
+        job = isolated_tasks.in_steps.enqueue(str(execution_log))
+        eventually(lambda: starts(execution_log))
+    assert (job.refresh().status, len(isolated.store.steps(job.id))) == (State.QUEUED, starts(execution_log))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_an_isolated_task_that_crashes_after_new_steps_keeps_its_attempts(isolated: Rota, ledger: Path) -> None:
+def test_an_isolated_task_that_crashes_after_new_steps_keeps_its_attempts(isolated: Rota, execution_log: Path) -> None:
     with working(isolated):
-        assert isolated_tasks.in_steps.enqueue(str(ledger), 2).wait(100).status is State.SUCCEEDED
+        assert isolated_tasks.in_steps.enqueue(str(execution_log), 2).wait(100).status is State.SUCCEEDED
 
 
-def test_a_task_function_that_looks_may_end_early_and_is_released(app: Rota) -> None:
+def test_a_task_function_that_checks_for_a_stop_may_end_early_and_is_released(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task
@@ -149,7 +149,7 @@ def test_a_task_function_that_looks_may_end_early_and_is_released(app: Rota) -> 
 
 
 @pytest.mark.parametrize(("word", "state"), [(Abandon("enough"), State.FAILED), (Snooze(3600), State.SCHEDULED)])
-def test_what_a_task_function_reports_at_a_stop_is_done(app: Rota, word: Exception, state: State) -> None:
+def test_a_control_exception_during_a_shutdown_is_honoured(app: Rota, word: Exception, state: State) -> None:
     begun = threading.Event()
 
     @app.task

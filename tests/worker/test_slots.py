@@ -15,7 +15,7 @@ from support.workers import eventually, working
 from worker import isolated_tasks
 
 
-def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, ledger: Path, tmp_path: Path) -> None:
+def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, execution_log: Path, tmp_path: Path) -> None:
     gate = threading.Barrier(8)  # passes only when eight are there at once
 
     @app.task
@@ -28,16 +28,16 @@ def test_plain_task_functions_fill_every_slot_and_no_more(app: Rota, ledger: Pat
 
 
 @pytest.mark.slow
-def test_slots_are_shared_by_threads_coroutines_and_processes(isolated: Rota, ledger: Path, tmp_path: Path) -> None:
+def test_slots_are_shared_by_threads_coroutines_and_processes(isolated: Rota, execution_log: Path, tmp_path: Path) -> None:
     go = tmp_path / "go"
     kinds = [isolated_tasks.until_there_plain, isolated_tasks.until_there_async, isolated_tasks.until_there_isolated]
     with working(isolated, concurrency=4):
-        jobs = [kind.enqueue(str(ledger), str(go)) for _ in range(2) for kind in kinds]
-        eventually(lambda: starts(ledger) == 4)
+        jobs = [kind.enqueue(str(execution_log), str(go)) for _ in range(2) for kind in kinds]
+        eventually(lambda: starts(execution_log) == 4)
         go.touch()
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
-    assert most_at_once(ledger) == 4
-    assert account(isolated, [job.id for job in jobs], ledger).starts == 6
+    assert most_at_once(execution_log) == 4
+    assert account(isolated, [job.id for job in jobs], execution_log).starts == 6
 
 
 @pytest.mark.all_stores
@@ -102,7 +102,7 @@ def test_forty_quick_jobs_do_not_wait_behind_a_slow_one(app: Rota) -> None:
         go.set()
 
 
-def test_a_system_without_threads_gets_the_job_back(app: Rota) -> None:
+def test_a_job_is_released_if_its_thread_cannot_be_started(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 

@@ -87,13 +87,13 @@ class Plan:
 @pytest.mark.parametrize(("store_url", "operation", "error", "after"), CASES, indirect=["store_url"])
 @pytest.mark.full(unless="before|postgres.*StoreUnavailable")
 def test_a_call_that_fails_once_loses_nothing(
-    app: Rota, ledger: Path, operation: str, error: type[Exception], after: bool
+    app: Rota, execution_log: Path, operation: str, error: type[Exception], after: bool
 ) -> None:
     plan = Plan(operation, 1 if operation in ONCE else 2, error("for once"), after)
 
     @app.task
     def quick() -> None:
-        with noted(ledger):
+        with noted(execution_log):
             pass
 
     jobs = [*quick.enqueue_many([()] * 30), quick.using(delay=0.1).enqueue()]
@@ -114,7 +114,7 @@ def test_a_call_that_fails_once_loses_nothing(
     finally:
         app._lazy_store._store = true
     assert plan.happened.is_set()
-    done = account(app, [job.id for job in jobs], ledger)
+    done = account(app, [job.id for job in jobs], execution_log)
     assert done.states == {State.SUCCEEDED: 41}
     assert done.repeated == {}
     assert operation in ("leave", "join") or app.workers() == []

@@ -243,15 +243,15 @@ def test_progress_arrives_while_the_task_function_runs(app: Rota) -> None:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_progress_of_an_isolated_task_function_arrives_while_it_runs(isolated: Rota, ledger: object) -> None:
+def test_progress_of_an_isolated_task_function_arrives_while_it_runs(isolated: Rota, execution_log: object) -> None:
     with working(isolated, shutdown_timeout=0):
-        job = isolated_tasks.endless.enqueue(str(ledger))
+        job = isolated_tasks.endless.enqueue(str(execution_log))
         eventually(lambda: "on its way" in (job.refresh().row.progress or ""))
         job.cancel()
         assert job.wait(PATIENCE).status is State.CANCELLED
 
 
-def test_what_a_task_function_took_does_not_include_the_wait_for_a_slot(app: Rota) -> None:
+def test_a_jobs_duration_does_not_include_the_wait_for_a_slot(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 
     @app.task

@@ -35,7 +35,7 @@ def app(store_url: str) -> Iterator[Rota]:
 
 
 @pytest.fixture
-def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+def short_policy_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._POLICY_TIMEOUT", 0.3)
 
 
@@ -73,7 +73,7 @@ def test_the_log_does_not_wait_for_the_retry_function(
     assert (job.row.due - attempt.ended_at) == 100_000_000
 
 
-@pytest.mark.usefixtures("hasty")
+@pytest.mark.usefixtures("short_policy_timeout")
 def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slot_goes_on(
     app: Rota, go: threading.Event, start_timeout: StartTimeout
 ) -> None:
@@ -102,7 +102,7 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
         go.set()
 
 
-@pytest.mark.usefixtures("hasty")
+@pytest.mark.usefixtures("short_policy_timeout")
 def test_a_hung_retry_function_is_not_called_again_until_it_returns(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
@@ -133,8 +133,10 @@ def test_a_hung_retry_function_is_not_called_again_until_it_returns(
         assert job.reason == "timed out after 0.1 s"
 
 
-@pytest.mark.usefixtures("hasty")
-def test_the_last_attempt_fails_without_a_word_about_waits(app: Rota, go: threading.Event, start_timeout: StartTimeout) -> None:
+@pytest.mark.usefixtures("short_policy_timeout")
+def test_the_last_attempt_fails_without_mentioning_a_retry_delay(
+    app: Rota, go: threading.Event, start_timeout: StartTimeout
+) -> None:
     @app.task(timeout=0.1, max_attempts=1, retry=lambda attempt, error: go.wait(PATIENCE) and 100)
     def stuck() -> None:
         start_timeout()

@@ -152,16 +152,16 @@ def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
 
 
 def test_an_isolated_task_function_is_killed_at_its_limit_and_tried_again(
-    isolated: Rota, ledger: Path, start_timeout: StartTimeout
+    isolated: Rota, execution_log: Path, start_timeout: StartTimeout
 ) -> None:
     with working(isolated):
-        job = isolated_tasks.overrun.enqueue(str(ledger))
+        job = isolated_tasks.overrun.enqueue(str(execution_log))
         for number in (1, 2):
-            eventually(lambda number=number: starts(ledger) == number)
+            eventually(lambda number=number: starts(execution_log) == number)
             start_timeout(job)
         job.wait(PATIENCE)
     assert (job.status, job.attempt, job.reason) == (State.FAILED, 2, "timed out after 0.1 s")
-    assert starts(ledger) == 2
+    assert starts(execution_log) == 2
     assert {attempt.outcome for attempt in job.attempts()} == {"again", "failed"}
 
 

@@ -13,7 +13,7 @@ from rota import FailedAttempt, Job, Limit, Rota, State, StoreError, Task
 from rota._utils.ids import new_id
 from rota.admin.transfer import move
 from rota.model import NewJob
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.transfers import contents, digest, fill, ids, opened, shop, some
 
@@ -111,7 +111,7 @@ def test_what_the_target_declared_before_stays(files: tuple[str, str]) -> None:
 @pytest.mark.slow
 def test_jobs_are_moved_through_a_pooler(files: tuple[str, str], postgres_server: PostgresServer, small_pages: None) -> None:
     fill(files[0], 5)
-    with postgres_server.schema() as direct, bouncing(postgres_server.directory, default_pool_size=1) as bouncer:
+    with postgres_server.schema() as direct, running_pgbouncer(postgres_server.directory, default_pool_size=1) as bouncer:
         [schema] = parse_qs(urlsplit(direct).query)["schema"]
         pooled = bouncer.url(schema=schema)
         assert move(files[0], pooled).differences == []

@@ -34,7 +34,7 @@ def put(app: Rota, *args: str, **options: object) -> Job[object]:
 
 @pytest.mark.usefixtures("pay")
 class TestOneKey:
-    def test_a_second_job_of_the_key_is_the_first(self, clocked: Rota) -> None:
+    def test_a_second_enqueue_with_the_key_returns_the_first_job(self, clocked: Rota) -> None:
         first, second = put(clocked), put(clocked, "raise", priority=5)
         assert (first.existed, second.existed, second.id) == (False, True, first.id)
         assert second.priority == 0

@@ -112,7 +112,7 @@ def job(begin):
     return begin()
 
 
-def test_a_wait_without_company_suspends_at_once(job):
+def test_a_wait_without_other_branches_suspends_at_once(job):
     assert job.seconds_held("wait", signal(), flow=job.run.attempt.thread_or_task) == 0
 
 
@@ -173,7 +173,7 @@ def test_a_step_counts_as_running_unless_a_wait_inside_it_is_parked(job):
 
 
 @pytest.mark.parametrize(("suspends", "seconds"), [([sleep(0.3), sleep(0.7), signal()], 0.3), ([signal(), sleep(HOUR)], 1)])
-def test_all_waits_look_again_together_when_the_first_may_be_over(job, suspends, seconds):
+def test_all_waits_check_again_together_when_the_first_may_be_over(job, suspends, seconds):
     job.enter("endless")
     waits = [job.park(f"wait {number}", suspend) for number, suspend in enumerate(suspends)]
     for wait in waits:
@@ -187,7 +187,7 @@ def test_all_waits_look_again_together_when_the_first_may_be_over(job, suspends,
     assert pause(job.park("again", signal())) == pytest.approx(1)
 
 
-def test_a_cancelled_wait_does_not_delay_the_look_of_another(job):
+def test_a_cancelled_wait_does_not_delay_the_check_of_another(job):
     job.enter("endless")
     short, cancelled = job.park("short", sleep(0.3)), job.park("cancelled", signal())
     pause(short)
@@ -211,7 +211,7 @@ def test_the_first_wait_is_woken_by_all_that_can_change_its_decision(job):
         assert set(job.woken) == {woken}
 
 
-def test_a_wait_that_parked_alone_looks_again_when_it_gets_company(job):
+def test_a_wait_that_parked_alone_checks_again_when_another_branch_appears(job):
     job.enter("step", job.run.attempt.thread_or_task)
     wait = job.park("wait", signal(), flow=job.run.attempt.thread_or_task)
     assert pause(wait) is not None

@@ -171,7 +171,7 @@ def test_coroutines_get_turns_and_no_pause_on_a_loop_that_hides_its_callbacks(mo
     assert asyncio.run(pauses()) == [0] * turns
 
 
-def test_the_wait_that_was_over_first_goes_first_once_none_is_looking():
+def test_the_wait_that_was_over_first_goes_first_once_none_is_checking():
     order = order_of("")
     late, early = waiting(order, goal=Goal.QUIET), waiting(order, goal=Goal.QUIET)
     late.rank, early.rank = (2,), (1,)

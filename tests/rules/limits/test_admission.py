@@ -53,7 +53,7 @@ def answer(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-def test_the_rule_decides_as_the_table_reports(vector: Vector) -> None:
+def test_the_rule_matches_the_table(vector: Vector) -> None:
     sizes, (admission, after) = vector.sizes, answer(vector)
     assert admission.admitted == list(vector.admitted)
     assert {held.id: (f"{held.by}", _offset(held.until)) for held in admission.held} == vector.held

@@ -89,7 +89,7 @@ def test_a_long_key_is_cut_to_what_an_index_holds_and_stays_its_own(value: Any) 
     assert key_text("x" * 1_000 + f"{value}") != key_text("x" * 1_000 + f"{value}y")
 
 
-def test_what_a_key_is_called_with_are_the_arguments_that_it_names() -> None:
+def test_a_key_function_gets_the_arguments_that_it_names() -> None:
     def mail(tenant_id: int, /, order_id: int, *more: int, lang: str = "en", **rest: int) -> None: ...
 
     arguments = bind_arguments(signature(mail), (7, 42, 1, 2), {"extra": 3, "tenant_id": 9})
@@ -148,7 +148,7 @@ def raising(error: Exception) -> Any:
         (str, r"raised TypeError"),
     ],
 )
-def test_a_key_that_raises_or_returns_what_is_no_key_is_an_error_that_names_the_limit(key: Any, words: str) -> None:
+def test_a_key_function_that_raises_or_returns_an_invalid_key_is_an_error_that_names_the_limit(key: Any, words: str) -> None:
     limits = limits_of("t", Limit(2, key=key, name="x"))
     with pytest.raises(BadKey, match=words) as bad:
         partitions_of(limits, {"tenant_id": 7})

@@ -149,7 +149,7 @@ def test_whatever_is_written_for_a_limit_is_read_or_refused(given: Any) -> None:
             read(given)
 
 
-def test_rates_are_alike_by_their_interval() -> None:
+def test_rates_are_compared_by_their_interval() -> None:
     assert equivalent(read_rate("10/m"), read_rate("1/6 seconds"))
     assert not equivalent(read_rate("10/m"), read_rate("10/h"))
     assert not equivalent(Concurrency(2), Concurrency(3))
@@ -157,7 +157,7 @@ def test_rates_are_alike_by_their_interval() -> None:
 
 
 @pytest.mark.parametrize("given", [1, 2, 1_000, 2_147_483_647])
-def test_how_many_at_once_is_a_whole_number(given: int) -> None:
+def test_a_concurrency_limit_is_a_whole_number(given: int) -> None:
     assert read_concurrency(given) == Concurrency(given)
 
 
@@ -168,12 +168,12 @@ def test_a_number_out_of_range_is_refused(given: int) -> None:
 
 
 @pytest.mark.parametrize("given", [2.0, 1.5, math.inf, True, False, None, "2", "two", b"2", [], object()])
-def test_what_is_no_whole_number_is_refused(given: Any) -> None:
+def test_a_size_that_is_not_a_whole_number_is_refused(given: Any) -> None:
     with pytest.raises(ConfigError, match=r"a concurrency limit must be a whole number, for example 2"):
         read_concurrency(given)
 
 
-def test_a_rate_given_for_how_many_at_once_is_recognised() -> None:
+def test_a_rate_given_as_a_concurrency_limit_is_recognised() -> None:
     with pytest.raises(ConfigError, match=r"concurrency='10/m' is a rate, not a concurrency limit: pass rate='10/m'"):
         read_concurrency("10/m")
 

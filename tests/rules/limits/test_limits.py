@@ -51,7 +51,7 @@ def declared(concurrency: Any = None, rate: Any = None) -> list[tuple[str, str]]
         ),
     ],
 )
-def test_what_is_declared_is_named_after_the_task_unless_it_has_a_name(concurrency: Any, rate: Any, expected: Any) -> None:
+def test_a_limit_is_named_after_its_task_unless_it_has_a_name(concurrency: Any, rate: Any, expected: Any) -> None:
     assert declared(concurrency, rate) == expected
 
 
@@ -71,7 +71,7 @@ def whole(**arguments: object) -> object:
         (itemgetter("tenant_id"), "by key"),
     ],
 )
-def test_a_limit_with_a_key_is_named_by_what_the_key_goes_by(key: Any, name: str) -> None:
+def test_a_limit_with_a_key_is_named_after_its_key(key: Any, name: str) -> None:
     if isinstance(key, itemgetter):
         try:
             limits_of("t", Limit(2, key=key))
@@ -102,7 +102,7 @@ def test_a_limit_with_a_key_is_named_by_what_the_key_goes_by(key: Any, name: str
         ({"rate": Limit("1/s", name="x"), "concurrency": Limit(2, name="x")}, r"task t has two limits named 'x'"),
     ],
 )
-def test_what_cannot_be_a_limit_is_refused_when_it_is_declared(options: Any, words: str) -> None:
+def test_an_invalid_limit_is_refused_when_it_is_declared(options: Any, words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         limits_of("t", **options)
 
@@ -134,7 +134,7 @@ async def coroutine(tenant_id: int) -> int:
         (lambda: Limit(2, name=7), r"a limit must be a string"),  # type: ignore[arg-type]
     ],
 )
-def test_a_limit_that_cannot_be_is_refused_when_it_is_made(make: Any, words: str) -> None:
+def test_an_invalid_limit_is_refused_when_it_is_created(make: Any, words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         make()
 

@@ -64,7 +64,7 @@ def test_scheduled_runs_go_by_the_calendar_of_their_zone(case: str) -> None:
         ("@daily", {"catch_up": True}, "not a duration"),
     ],
 )
-def test_what_cannot_be_right_is_refused_with_a_clear_error(expression: Any, options: dict[str, Any], words: str) -> None:
+def test_invalid_input_is_refused_with_a_clear_error(expression: Any, options: dict[str, Any], words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         Cron(expression, **options)
 

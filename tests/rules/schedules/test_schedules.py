@@ -28,15 +28,15 @@ def worked(cron: Cron, row: ScheduleRow, *moments: Micros, alive: tuple[str, ...
     return made, row
 
 
-def test_a_look_just_before_a_scheduled_run_changes_nothing() -> None:
+def test_a_poll_just_before_a_scheduled_run_changes_nothing() -> None:
     assert worked(THREE, ROW, 3 * HOUR - 15_000, 3 * HOUR - 1) == ([], ROW)
 
 
-def test_looks_around_a_scheduled_run_make_it_once() -> None:
+def test_polls_around_a_scheduled_run_enqueue_it_once() -> None:
     assert worked(THREE, ROW, 3 * HOUR, 3 * HOUR - 15_000, 3 * HOUR, 3 * HOUR + 1)[0] == [3 * HOUR]
 
 
-def test_looks_that_are_late_by_seconds_lose_no_scheduled_run_and_shift_none() -> None:
+def test_polls_that_are_late_by_seconds_lose_no_scheduled_run_and_shift_none() -> None:
     cron = Cron("*/2 * * * * *")
     made, row = worked(cron, new_schedule("t", cron, "w", 0), *range(0, 10 * MINUTE, 7_300_001), 10 * MINUTE)
     assert (made, row.missed) == (list(range(2 * SECOND, 10 * MINUTE + 1, 2 * SECOND)), 0)
@@ -64,18 +64,20 @@ def test_after_a_time_without_workers_the_last_scheduled_run_is_made_if_it_is_re
     assert (firings, row.missed, row.next_at) == (made, missed, new_schedule("t", cron, "w", back).next_at)
 
 
-def test_an_expression_is_fired_by_all_while_its_worker_lives() -> None:
+def test_all_workers_follow_the_stored_expression_while_its_worker_is_alive() -> None:
     made, row = worked(Cron("0 4 * * *"), ROW, 3 * HOUR, 4 * HOUR, alive=("old",))
     assert (made, row.cron) == ([3 * HOUR], THREE.expression)
 
 
-def test_another_expression_owes_nothing_from_before() -> None:
+def test_a_new_expression_does_not_catch_up_on_earlier_times() -> None:
     made, row = worked(Cron("0 2 * * *"), ROW, 2 * HOUR + SECOND)
     assert (made, row.missed, row.next_at, row.worker) == ([], 0, DAY + 2 * HOUR, "new")
 
 
 @pytest.mark.parametrize(("back", "made", "missed"), [(3 * HOUR + MINUTE, [3 * HOUR], 0), (5 * HOUR, [], 1)])
-def test_what_the_former_expression_owes_is_made_or_counted_first(back: Micros, made: list[Micros], missed: int) -> None:
+def test_overdue_runs_of_the_old_expression_are_enqueued_or_counted_first(
+    back: Micros, made: list[Micros], missed: int
+) -> None:
     firings, row = worked(Cron("0 2 * * *"), ROW, back)
     assert (firings, row.missed, row.next_at) == (made, missed, DAY + 2 * HOUR)
 

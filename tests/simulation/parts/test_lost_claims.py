@@ -10,7 +10,7 @@ from simulation.parts.test_reconciler import reconciler_of
 
 
 @pytest.mark.parametrize("where", ["running", "ended", "abandoned"])
-def test_no_number_that_a_run_has_had_is_run_again(parts, where):
+def test_no_claim_number_is_run_twice(parts, where):
     worker = parts()
     [earlier] = worker.claim()
     earlier.job = replace(earlier.job, claim=3)

@@ -54,7 +54,7 @@ def test_the_lease_is_renewed_from_the_request_and_only_if_the_store_knows_the_w
     assert (worker.registration.renewed_at, worker.registration.needs_rejoin) == (asked_at if known else joined_at, not known)
 
 
-def test_a_lost_request_is_looked_for_again_and_deliveries_stop_before_each_look(parts):
+def test_a_lost_request_is_checked_again_and_deliveries_stop_before_each_check(parts):
     worker = parts()
     reconciler, began, looks, active = reconciler_of(worker), monotonic(), [], []
     reconciler.begin()

@@ -18,7 +18,7 @@ from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.errors import translate
 from rota.stores.sql.store import SqlStore
 from rota.testing.contract.channel_helpers import notified
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -179,7 +179,7 @@ def test_transactions_that_postgres_ends_easily_are_warned_of(url: str) -> None:
 @pytest.mark.parametrize("pooler", ["", "&pooler=true", "&pooler=false"])
 @pytest.mark.slow
 def test_a_pooler_of_statements_is_named_with_what_to_set(postgres_server: PostgresServer, url: str, pooler: str) -> None:
-    with bouncing(postgres_server.directory, pool_mode="statement") as bouncer:
+    with running_pgbouncer(postgres_server.directory, pool_mode="statement") as bouncer:
         schema = url.partition("&schema=")[2]
         with Rota(f"{bouncer.url()}&schema={schema}{pooler}") as app:
             for use in (
@@ -193,7 +193,7 @@ def test_a_pooler_of_statements_is_named_with_what_to_set(postgres_server: Postg
 @pytest.mark.slow
 def test_a_pooler_without_a_connection_left_reports_it(postgres_server: PostgresServer, url: str) -> None:
     settings: dict[str, str | int] = {"pool_mode": "session", "default_pool_size": 1, "query_wait_timeout": 1}
-    with bouncing(postgres_server.directory, **settings) as bouncer:
+    with running_pgbouncer(postgres_server.directory, **settings) as bouncer:
         schema = url.partition("&schema=")[2]
         with Rota(f"{bouncer.url()}&schema={schema}") as one, Rota(f"{bouncer.url()}&schema={schema}&pooler=true") as other:
             one.send("x")
@@ -205,7 +205,7 @@ def test_a_pooler_without_a_connection_left_reports_it(postgres_server: Postgres
 def test_a_silent_disconnect_during_a_query_is_an_outage(postgres_server: PostgresServer, url: str) -> None:
     waiting = "select 1 from pg_locks where not granted"
     with (
-        bouncing(postgres_server.directory) as bouncer,
+        running_pgbouncer(postgres_server.directory) as bouncer,
         psycopg.connect(postgres_server.url()) as other,
         closing(open_store(f"{bouncer.url()}&schema={url.partition('&schema=')[2]}")) as store,
     ):

@@ -21,7 +21,7 @@ from rota.stores.postgres import channel as channel_module
 from rota.stores.postgres.store import PostgresStore
 from rota.testing.contract.helpers import new, worker_row
 from support.patience import PATIENCE
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -272,7 +272,7 @@ def test_notify_false_silences_every_way_to_enqueue(postgres_server: PostgresSer
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_rechecks")
 def test_listen_url_wakes_a_worker_behind_a_pooler(postgres_server: PostgresServer, caplog: pytest.LogCaptureFixture) -> None:
-    with postgres_server.database(tables=True) as direct, bouncing(postgres_server.directory) as bouncer:
+    with postgres_server.database(tables=True) as direct, running_pgbouncer(postgres_server.directory) as bouncer:
         database = str(psycopg.conninfo.conninfo_to_dict(direct)["dbname"])
         with (
             Rota(bouncer.url(database, listen_url=f"{direct}&application_name=direct")) as app,
@@ -297,7 +297,7 @@ def test_listen_url_may_lead_to_a_proxy_that_keeps_sessions(
     """Like a transaction pooler, it reports a process id of its own. The short timeout makes the worker ping through it."""
     with (
         postgres_server.tables() as direct,
-        bouncing(postgres_server.directory, pool_mode="session") as proxy,
+        running_pgbouncer(postgres_server.directory, pool_mode="session") as proxy,
         Rota(direct, listen_url=proxy.url(), reply_timeout=8) as app,
     ):
         ran = threading.Semaphore(0)
@@ -316,7 +316,7 @@ def test_a_listen_url_of_a_transaction_pooler_is_reported(
 ) -> None:
     monkeypatch.setattr(channel_module, "_TEST_SECONDS", 0.3)
     with (
-        bouncing(postgres_server.directory, default_pool_size=1) as pooler,
+        running_pgbouncer(postgres_server.directory, default_pool_size=1) as pooler,
         closing(open_store(url, listen_url=pooler.url())) as store,
         closing(store.line()) as channel,
         psycopg.connect(pooler.url()) as other,

@@ -17,7 +17,7 @@ from rota.stores.postgres import indexes
 from rota.stores.sql import queries
 from support.newer_schema import newer
 from support.patience import PATIENCE
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
 
@@ -80,7 +80,7 @@ def test_a_migration_leaves_the_index_pending_rather_than_wait_or_fight_for_it(
         with Rota(through) as app:
             return app.migrate()
 
-    with bouncing(postgres_server.directory) as bouncer, start_backup(url) as backup, newer(SCRIPT):
+    with running_pgbouncer(postgres_server.directory) as bouncer, start_backup(url) as backup, newer(SCRIPT):
         through = bouncer.url(urlsplit(url).path[1:]) if pooled else url
         with monkeypatch.context() as patch:
             patch.setattr(indexes, "_PATIENCE", 0.1)

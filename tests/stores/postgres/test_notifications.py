@@ -33,8 +33,8 @@ def store(postgres_server: PostgresServer) -> Iterator[Store]:
 
 
 @pytest.fixture
-def ear(postgres_server: PostgresServer, store: Store) -> Iterator[psycopg.Connection[tuple[object, ...]]]:
-    """A connection that hears the store ring."""
+def listener(postgres_server: PostgresServer, store: Store) -> Iterator[psycopg.Connection[tuple[object, ...]]]:
+    """A connection that listens for the notifications of the store."""
     assert isinstance(store, SqlStore)
     assert isinstance(store._database, PostgresDatabase)
     with postgres_server.connect() as connection:
@@ -42,25 +42,25 @@ def ear(postgres_server: PostgresServer, store: Store) -> Iterator[psycopg.Conne
         yield connection
 
 
-def heard(ear: psycopg.Connection[tuple[object, ...]]) -> int:
+def heard(listener: psycopg.Connection[tuple[object, ...]]) -> int:
     """How often it rang since the last time."""
-    ear.execute("select 1")
-    return len(list(ear.notifies(timeout=0)))
+    listener.execute("select 1")
+    return len(list(listener.notifies(timeout=0)))
 
 
 @pytest.mark.parametrize("batch", [1, 20, 300])
 @pytest.mark.slow(unless="^(1|20)$")
-def test_jobs_of_any_size_notify(store: Store, ear: psycopg.Connection[tuple[object, ...]], batch: int) -> None:
+def test_jobs_of_any_size_notify(store: Store, listener: psycopg.Connection[tuple[object, ...]], batch: int) -> None:
     """A notification holds fewer than 8,000 bytes."""
     for size in (7_900, 7_999, 8_000, 8_100, 100_000 // batch):
         args = '["' + "x" * (size - 4) + '"]'
         store.insert([NewJob(new_id(), LONG, LONG, args, key=f"{LONG} {size} {n}") for n in range(batch)])
-        assert heard(ear) == 1
+        assert heard(listener) == 1
     assert [count.jobs for count in store.counts()] == [5 * batch]
 
 
 @pytest.mark.slow
-def test_a_large_batch_notifies_a_few_times_at_most(store: Store, ear: psycopg.Connection[tuple[object, ...]]) -> None:
+def test_a_large_batch_notifies_a_few_times_at_most(store: Store, listener: psycopg.Connection[tuple[object, ...]]) -> None:
     """Each notification wakes every worker, and takes a lock that all commits of the server share."""
     store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(MANY))
-    assert 1 <= heard(ear) <= 5
+    assert 1 <= heard(listener) <= 5

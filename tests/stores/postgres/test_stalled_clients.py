@@ -18,7 +18,7 @@ from rota.stores.base import Store, WorkerChannel
 from rota.stores.postgres import stalled
 from rota.stores.postgres.queries import QUERY_MARKER
 from rota.testing.limit_cases import DeclaredLimits
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_helpers import connection_of, database_of, worker
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
@@ -35,7 +35,7 @@ def url(postgres_server: PostgresServer, request: pytest.FixtureRequest) -> Iter
         if getattr(request, "param", "direct") == "direct":
             yield url
         else:
-            with bouncing(postgres_server.directory, default_pool_size=2) as bouncer:
+            with running_pgbouncer(postgres_server.directory, default_pool_size=2) as bouncer:
                 yield bouncer.url(urlsplit(url).path[1:], pooler="true")
 
 

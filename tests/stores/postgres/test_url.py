@@ -40,7 +40,7 @@ def plain(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         "postgresql://:secret@db/shop?ssl=true",
     ],
 )
-def test_what_is_not_rotas_own_reaches_the_driver_as_it_is_written(url: str) -> None:
+def test_other_options_reach_the_driver_unchanged(url: str) -> None:
     meant = conninfo_to_dict(url)
     assert conninfo_to_dict(read_url(url).conninfo) == meant
     more = f"{url}{'&' if '?' in url else '?'}schema=My+%22Jobs%22&pooler=true"
@@ -50,7 +50,7 @@ def test_what_is_not_rotas_own_reaches_the_driver_as_it_is_written(url: str) -> 
     assert "secret" not in read.redacted
 
 
-def test_what_people_write_unescaped_in_options_is_taken() -> None:
+def test_unescaped_characters_in_options_are_accepted() -> None:
     assert conninfo_to_dict(read_url("postgresql://h/d?options=-c a=1 -c b=2").conninfo)["options"] == "-c a=1 -c b=2"
     assert read_url(" POSTGRESQL://h/d\n").conninfo == "postgresql://h/d"
 
@@ -72,7 +72,7 @@ def test_what_people_write_unescaped_in_options_is_taken() -> None:
         f"postgresql:me:{SECRET}@db/shop",
     ],
 )
-def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_reported(url: str) -> None:
+def test_an_invalid_url_is_refused_and_its_password_is_not_reported(url: str) -> None:
     with pytest.raises(ConfigError) as refused:
         open_store(url)
     told = [str(refused.value), str(refused.value.__cause__ or "")]
@@ -83,7 +83,7 @@ def test_a_url_that_cannot_be_right_is_refused_and_its_password_is_not_reported(
 @pytest.mark.parametrize(
     "url", ["sqlite://[/jobs.db", "sqlite://[x]y/jobs.db", "sqlite:jobs.db", "sqlite:/jobs.db", "sqlite://jobs.db"]
 )
-def test_a_url_of_sqlite_that_cannot_be_right_is_refused_with_a_clear_error(url: str) -> None:
+def test_an_invalid_sqlite_url_is_refused_with_a_clear_error(url: str) -> None:
     with pytest.raises(ConfigError, match=r"names no file: write sqlite:///relative\.db"):
         open_store(url)
 
@@ -109,7 +109,7 @@ def test_a_store_in_memory_has_a_url_of_its_own() -> None:
         ("schema", "x" * 64),
     ],
 )
-def test_an_option_of_another_kind_is_refused_by_name(option: str, value: object) -> None:
+def test_an_option_of_the_wrong_type_is_refused_by_name(option: str, value: object) -> None:
     with pytest.raises(ConfigError, match=rf"^{option}="):
         open_store("postgresql://db/shop", **{option: value})
 
@@ -117,7 +117,7 @@ def test_an_option_of_another_kind_is_refused_by_name(option: str, value: object
 @pytest.mark.parametrize(
     ("option", "value"), [("migrate", "false"), ("patience", "long"), ("patience", -1), ("patience", None)]
 )
-def test_so_is_one_of_sqlite(option: str, value: object) -> None:
+def test_an_invalid_sqlite_option_is_refused_by_name(option: str, value: object) -> None:
     with pytest.raises(ConfigError, match=rf"^{option}="):
         open_store("sqlite:///jobs.db", **{option: value})
 
@@ -165,7 +165,7 @@ def test_a_password_of_odd_characters_is_that_password(postgres_server: Postgres
             app.send("x")
 
 
-def test_a_service_file_counts_and_what_it_reports_is_not_overruled(
+def test_the_settings_of_a_service_file_are_not_overridden(
     postgres_server: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "services").write_text(
@@ -185,7 +185,7 @@ def test_a_service_file_counts_and_what_it_reports_is_not_overruled(
     assert read_url("postgresql://").hosts == ["/nowhere", str(postgres_server.directory)]
 
 
-def test_the_environment_counts_where_the_url_reports_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_environment_supplies_what_the_url_omits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PGHOST", "db1,db2")
     monkeypatch.setenv("PGDATABASE", "shop")
     assert read_url("postgresql://").location == "db1,db2/shop"
@@ -193,11 +193,11 @@ def test_the_environment_counts_where_the_url_reports_nothing(monkeypatch: pytes
 
 
 @pytest.mark.parametrize("userinfo", ["shop:secret", "shop:secret#1", "shop:secret?1", "shop:", ":secret"])
-def test_what_is_shown_of_a_url_has_no_password(userinfo: str) -> None:
+def test_a_displayed_url_has_no_password(userinfo: str) -> None:
     store = open_store(f"postgresql://{userinfo}@db1:5432,db2/jobs?sslpassword=secret&password=secret&application_name=a")
     assert store.url == f"postgresql://{userinfo.partition(':')[0]}@db1:5432,db2/jobs?application_name=a"
 
 
-def test_a_url_that_cannot_be_right_is_refused() -> None:
+def test_an_invalid_url_is_refused() -> None:
     with pytest.raises(ConfigError, match="colour"):
         open_store("postgresql://h/db?colour=red")

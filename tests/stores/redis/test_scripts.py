@@ -29,7 +29,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[RedisServer]:
         yield server
 
 
-def test_a_script_is_understood_and_called_what_its_text_makes_of_it(server: RedisServer) -> None:
+def test_redis_loads_each_script_under_the_digest_of_its_text(server: RedisServer) -> None:
     with server.client() as client:
         for name in NAMES:
             print(name)  # the server's error does not name the script

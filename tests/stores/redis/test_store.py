@@ -105,7 +105,7 @@ def test_scripts_are_loaded_again_after_the_server_forgot_them(store: Store, key
     assert len(put(store, *(new() for _ in range(3_000)))) == 3_000
 
 
-def test_a_line_whose_script_was_forgotten_gets_its_replies_in_order(store: Store, keys: Redis) -> None:
+def test_a_channel_gets_its_replies_in_order_after_a_script_flush(store: Store, keys: Redis) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(4)]
     with open_channel(store) as line:
@@ -163,7 +163,7 @@ def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: Redi
         store.beat(worker, [], now=NOW)
 
 
-def test_a_store_that_may_not_be_made_is_refused(server: RedisServer, keys: Redis) -> None:
+def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, keys: Redis) -> None:
     with closing(open_store(server.url(), migrate=False)) as store:
         assert not store.there()
         assert [each.name for each in store.pending()] == ["0001_layout"]
@@ -223,7 +223,7 @@ def test_a_time_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: Sto
     assert [each.due for each in claim(store, join(store))] == [5, 5]
 
 
-def test_a_success_takes_back_the_reason_of_an_earlier_attempt(store: Store) -> None:
+def test_a_success_clears_the_reason_of_an_earlier_attempt(store: Store) -> None:
     worker = join(store)
     job = running(store, worker)
     finish(store, worker, job, OUTCOMES["again"])

@@ -97,7 +97,7 @@ def address(**fields: object) -> Address:
         ),
     ],
 )
-def test_a_url_means_what_it_reports(url: str, meant: Address) -> None:
+def test_a_url_is_parsed_into_its_settings(url: str, meant: Address) -> None:
     assert read_url(url) == meant
     assert SECRET not in read_url(url).shown
 
@@ -132,7 +132,7 @@ def test_a_url_means_what_it_reports(url: str, meant: Address) -> None:
         ("redis://db?prefix=a{b", "braces"),
     ],
 )
-def test_what_cannot_be_meant_is_refused(url: str, told: str) -> None:
+def test_an_invalid_url_is_refused(url: str, told: str) -> None:
     with pytest.raises(ConfigError, match=told) as refused:
         open_store(url)
     assert SECRET not in str(refused.value)

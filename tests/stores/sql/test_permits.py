@@ -44,7 +44,7 @@ def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, store_url: str, 
     assert most <= enough
 
 
-def test_notes_go_with_their_partitions(store: Store, store_url: str) -> None:
+def test_permit_records_are_pruned_with_their_partitions(store: Store, store_url: str) -> None:
     worker = join_worker(store)
     put(store, job(), job())
     [claimed] = admit(store, worker, ONE).claimed

@@ -115,7 +115,7 @@ def names(dialect: str) -> set[str]:
 
 
 @pytest.mark.parametrize("file", sorted(file.relative_to(FOLDER).as_posix() for file in FOLDER.rglob("[a-z]*.sql")))
-def test_every_query_has_a_sentence(file: str) -> None:
+def test_every_query_has_a_comment(file: str) -> None:
     text = (FOLDER / file).read_text()
     for name, comment in re.findall(r"^-- name: (\w+)\n(.*)\n", text, re.MULTILINE):
         assert comment.startswith("-- "), name

@@ -38,7 +38,7 @@ def make_tables(url: str, steps: list[tuple[str, str]], upto: str, jobs: list[st
             connection.execute(text.encode())
 
 
-def test_postgres_ends_a_migration_whose_process_stands_still(
+def test_postgres_ends_a_migration_whose_process_is_frozen(
     postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It holds the tables, and all who use them would wait for as long as it does nothing."""

@@ -225,7 +225,7 @@ def test_the_log_shrinks_again_after_a_reader_that_held_it(path: Path, store: St
     assert log.stat().st_size <= 64 << 20
 
 
-def test_heavy_jobs_are_claimed_alongside_light_ones(store: Store) -> None:
+def test_large_jobs_are_claimed_alongside_small_ones(store: Store) -> None:
     me = worker(store)
     sizes = [10, 70_000, 65_530, 2_000_000, 5]
     store.insert([NewJob(new_id(), "t", "q", '"' + "é" * size + '"') for size in sizes])
@@ -253,7 +253,7 @@ def test_a_forked_child_opens_anew(url: str) -> None:
     assert done.stdout.strip() == "[4]", done.stderr
 
 
-def test_a_twin_outlives_its_store(url: str) -> None:
+def test_a_copy_of_a_store_works_after_the_original_is_closed(url: str) -> None:
     store = open_store(url)
     twin = store.twin()
     twin.open()
@@ -289,7 +289,7 @@ def test_a_migration_reports_what_it_ran_also_where_opening_ran_it(path: Path) -
     store.close()
 
 
-def test_asking_whether_the_file_is_there_makes_none(path: Path) -> None:
+def test_checking_whether_the_file_exists_does_not_create_it(path: Path) -> None:
     store = open_store(f"sqlite:///{path}")
     assert not store.there()
     assert not path.exists()

@@ -14,7 +14,7 @@ import pytest
 from rota import Rota, StoreUnavailable
 from support.app_helpers import joined
 from support.effects import conninfo_of
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
 
@@ -98,7 +98,7 @@ def test_the_first_enqueue_of_a_process_needs_no_second_connection(
 ) -> None:
     [schema] = parse_qs(urlsplit(url).query)["schema"]
     with (
-        bouncing(postgres_server.directory, default_pool_size=1, query_wait_timeout=20) as bouncer,
+        running_pgbouncer(postgres_server.directory, default_pool_size=1, query_wait_timeout=20) as bouncer,
         Rota(bouncer.url(schema=schema)) as fresh,
     ):
         task = fresh.named("t").using(expires=3600)

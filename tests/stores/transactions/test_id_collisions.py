@@ -57,13 +57,13 @@ def test_a_collision_fails_only_its_own_coroutine(postgres_shop: Shop) -> None:
     store, taken = postgres_shop.app.store, new_id()
     store.insert([receipt(taken, 0)])
     jobs = [receipt(taken if number == 20 else new_id(), number) for number in range(1, 21)]
-    door = AsyncBatcher(store.insert)
+    batcher = AsyncBatcher(store.insert)
 
     async def enqueue() -> list[Inserted | BaseException]:
-        return await asyncio.gather(*map(door.insert, jobs), return_exceptions=True)
+        return await asyncio.gather(*map(batcher.insert, jobs), return_exceptions=True)
 
     *added, refused = asyncio.run(enqueue())
-    door.close()
+    batcher.close()
     assert added == [Inserted(job.id) for job in jobs[:-1]]
     assert isinstance(refused, StoreError)
     assert postgres_shop.found() == ([], list(range(20)))

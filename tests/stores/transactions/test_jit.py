@@ -17,7 +17,7 @@ from rota.errors import ArgumentsError, MoveRefused, StoreError
 from rota.stores.postgres.jit import SIMPLE_QUERIES
 from rota.stores.postgres.queries import Queries
 from stores.transactions.drivers import POSTGRES, Own, driven
-from support.pgbouncer import bouncing
+from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer, StockPostgresServer
 from support.stores import MAIN_DRIVERS
 from support.workers import eventually, working
@@ -103,7 +103,7 @@ def test_nothing_is_compiled_on_a_direct_connection(server: PostgresServer, url:
 
 @pytest.mark.parametrize("pooler", [True, None], ids=["declared", "detected"])
 def test_nothing_is_compiled_behind_a_pooler(server: PostgresServer, url: str, pooler: bool | None) -> None:
-    with bouncing(server.directory, default_pool_size=1) as bouncer:
+    with running_pgbouncer(server.directory, default_pool_size=1) as bouncer:
         pooled = bouncer.url(urlsplit(url).path[1:])
         with Rota(pooled, pooler=pooler) as app:
             use_everything(app)

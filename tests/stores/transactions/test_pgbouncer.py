@@ -15,7 +15,7 @@ from rota import Rota
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.test_declared import Work
 from stores.transactions.test_guarantees import check_a_running_query_ends
-from support.pgbouncer import Bouncer, bouncing
+from support.pgbouncer import Bouncer, running_pgbouncer
 
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def bouncer(postgres_server: PostgresServer, postgres_tables: str) -> Iterator[Bouncer]:
-    with bouncing(postgres_server.directory, default_pool_size=2) as bouncer:
+    with running_pgbouncer(postgres_server.directory, default_pool_size=2) as bouncer:
         yield bouncer
 
 

@@ -35,7 +35,7 @@ def refused(app: Rota, **options: Any) -> str:
 
 @pytest.mark.parametrize("name", NO_NAMES)
 @pytest.mark.parametrize("option", ["queue", "name"])
-def test_what_can_be_no_name_is_refused_at_the_declaration(app: Rota, option: str, name: Any) -> None:
+def test_an_invalid_name_is_refused_at_the_declaration(app: Rota, option: str, name: Any) -> None:
     said = refused(app, **{option: name})
     assert said.startswith("task=" if option == "name" else "queue=")
     assert "1 to 200 characters" in said or "must not contain control characters" in said
@@ -55,7 +55,7 @@ def test_a_number_of_attempts_below_one_is_refused(app: Rota, count: Any) -> Non
 
 
 @pytest.mark.parametrize("timeout", [-1, float("nan"), "5 moments", True, timedelta(seconds=-1)])
-def test_a_timeout_that_is_no_span_is_refused(app: Rota, timeout: Any) -> None:
+def test_a_timeout_that_is_not_a_duration_is_refused(app: Rota, timeout: Any) -> None:
     assert refused(app, timeout=timeout).startswith(f"timeout={timeout!r} is ")
 
 
@@ -71,7 +71,7 @@ def test_an_unknown_retry_is_refused(app: Rota, retry: Any) -> None:
 
 
 @pytest.mark.parametrize("option", ["keep_result", "isolated"])
-def test_a_switch_is_true_or_false(app: Rota, option: str) -> None:
+def test_a_boolean_option_is_true_or_false(app: Rota, option: str) -> None:
     assert refused(app, **{option: "yes"}) == f"{option}='yes': pass True or False"
 
 
@@ -115,7 +115,7 @@ def test_a_name_passed_instead_of_the_function_is_pointed_out(app: Rota) -> None
         app.task("mail")  # type: ignore[call-overload]
 
 
-def test_what_has_no_name_of_its_own_is_asked_for_one(app: Rota) -> None:
+def test_a_callable_without_a_name_needs_an_explicit_one(app: Rota) -> None:
     add = functools.partial(int.__add__, 1)
     with pytest.raises(ConfigError, match="has no name: give it one"):
         app.task(add)
@@ -132,7 +132,7 @@ def test_a_task_is_called_by_its_module_and_name(app: Rota) -> None:
     assert (ship.name, repr(ship), ship.__doc__, ship.__name__) == (name, f"<Task {name}>", "Ship it.", "ship")
 
 
-def test_a_call_runs_the_function_here_and_now(app: Rota) -> None:
+def test_a_direct_call_runs_the_function_at_once(app: Rota) -> None:
     @app.task
     def add(a: int, b: int) -> int:
         return a + b
@@ -146,7 +146,7 @@ def test_a_call_runs_the_function_here_and_now(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("name", WORDS)
-def test_unusual_names_are_names(app: Rota, name: str) -> None:
+def test_unusual_names_are_accepted(app: Rota, name: str) -> None:
     @app.task(name=name, queue=name)
     def anything() -> None: ...
 
@@ -163,7 +163,7 @@ def test_unusual_names_are_names(app: Rota, name: str) -> None:
         ([1, 2], Waits((1, 2))),
     ],
 )
-def test_a_retry_may_be_reported_briefly(app: Rota, retry: Any, meant: object) -> None:
+def test_a_retry_policy_has_short_forms(app: Rota, retry: Any, meant: object) -> None:
     @app.task(retry=retry)
     def anything() -> None: ...
 
@@ -172,7 +172,7 @@ def test_a_retry_may_be_reported_briefly(app: Rota, retry: Any, meant: object) -
 
 @pytest.mark.parametrize("setting", ["keep_succeeded", "keep_failed", "keep_cancelled"])
 @pytest.mark.parametrize("age", [-1, float("nan"), "a week", True, timedelta(days=-1)])
-def test_a_retention_that_is_no_span_is_refused(setting: str, age: Any) -> None:
+def test_a_retention_that_is_not_a_duration_is_refused(setting: str, age: Any) -> None:
     options: dict[str, Any] = {setting: age}
     with pytest.raises(ConfigError, match=f"^{setting}="):
         Rota("memory://", **options)
@@ -189,7 +189,7 @@ def test_a_clock_is_a_function() -> None:
         Rota("memory://", clock=5)  # type: ignore[arg-type]
 
 
-def test_eager_is_a_switch() -> None:
+def test_eager_is_a_boolean_option() -> None:
     with pytest.raises(ConfigError, match=r"^eager='no': pass True or False"):
         Rota("memory://", eager="no")  # type: ignore[arg-type]
 
@@ -201,7 +201,7 @@ def test_a_lease_too_short_for_its_heartbeats_is_refused(app: Rota, lease: Any) 
 
 
 @pytest.mark.parametrize("lease", [-1, float("nan"), "long", True])
-def test_a_lease_is_a_span(app: Rota, lease: Any) -> None:
+def test_a_lease_is_a_duration(app: Rota, lease: Any) -> None:
     with pytest.raises(ConfigError, match=r"^lease="):
         Worker(app, lease=lease)
 

@@ -15,7 +15,7 @@ import pytest
 from asgiref.sync import async_to_sync, sync_to_async
 
 from rota import ArgumentsError, ConfigError, Limit, Rota, State, current_job
-from support.app_helpers import careless
+from support.app_helpers import decorator_without_wraps
 from support.workers import working
 
 Function = Callable[..., Any]
@@ -124,7 +124,7 @@ SHAPES: dict[str, Function] = {
     "sync_to_async": sync_to_async(greet, thread_sensitive=False),
     "sync around async around sync": passes_on(sync_to_async(greet, thread_sensitive=False)),
     "returns the coroutine": passes_on(agreet),
-    "returns it without wraps": careless(careless(agreet)),
+    "returns it without wraps": decorator_without_wraps(decorator_without_wraps(agreet)),
     "returns an asyncio task": needs_a_loop(agreet),
     "args[0]": reads_first(greet),
     "args[0] under others": passes_on(run_sync(reads_first(agreet))),
@@ -296,9 +296,9 @@ def test_wrappers_that_block_run_side_by_side_and_know_their_job(app: Rota) -> N
 
 
 def test_a_decorator_that_hides_names_is_named_as_the_cause(app: Rota) -> None:
-    app.task(careless(greet))
+    app.task(decorator_without_wraps(greet))
     with pytest.raises(ConfigError, match=r"two tasks are named .* use functools\.wraps"):
-        app.task(careless(agreet))
+        app.task(decorator_without_wraps(agreet))
 
 
 def test_a_wrapper_that_changes_positional_arguments_as_it_passes_them_on_gets_them(app: Rota) -> None:

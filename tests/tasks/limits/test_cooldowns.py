@@ -48,7 +48,7 @@ def test_a_limit_reported_by_the_last_attempt_holds_the_others_too(clocked: Rota
     assert states(*jobs) == ["failed", "held"]
 
 
-def test_only_the_key_of_the_reporting_job_is_closed(clocked: Rota) -> None:
+def test_a_cooldown_applies_only_to_the_key_of_its_job(clocked: Rota) -> None:
     @clocked.task(name="send", rate=Limit("1000/s", key=lambda tenant: tenant), max_attempts=1)
     def send(tenant: str) -> None:
         if tenant == "a":
@@ -71,7 +71,7 @@ def test_an_isolated_task_function_may_report_a_limit_too() -> None:
         assert "requested a cooldown" in str(jobs[1].explain())
 
 
-def test_a_shorter_report_does_not_shorten_a_longer_one(clocked: Rota, clock: Clock) -> None:
+def test_a_shorter_cooldown_does_not_shorten_a_longer_one(clocked: Rota, clock: Clock) -> None:
     waits = [60, 10]
     partner = Limit(5, name="partner")
 
@@ -92,7 +92,7 @@ def test_a_shorter_report_does_not_shorten_a_longer_one(clocked: Rota, clock: Cl
 
 
 @pytest.mark.parametrize("wait", [timedelta(days=30), 1e18])
-def test_a_report_closes_a_limit_for_a_day_at_the_most(clocked: Rota, clock: Clock, wait: Any) -> None:
+def test_a_cooldown_lasts_a_day_at_most(clocked: Rota, clock: Clock, wait: Any) -> None:
     """Nobody but time opens it again, and a partner may say anything."""
     said = [wait]
 

@@ -95,7 +95,7 @@ def test_limits_are_declared_alone_together_and_several_at_once(here: Rota, opti
     ],
     ids=repr_of,
 )
-def test_what_cannot_be_a_limit_is_refused_where_the_task_is_declared(here: Rota, options: Any, said: str) -> None:
+def test_an_invalid_limit_is_refused_where_the_task_is_declared(here: Rota, options: Any, said: str) -> None:
     with pytest.raises(ConfigError) as refused:
         declared(here, **options)
     assert said in str(refused.value)

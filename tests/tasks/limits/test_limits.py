@@ -32,7 +32,7 @@ def test_a_drain_starts_one_job_of_a_rate_and_holds_the_others_until_the_clock_m
 
 
 @pytest.mark.slow(unless="redis")
-def test_ten_a_minute_start_six_seconds_apart_however_often_one_looks(clocked: Rota, clock: Clock) -> None:
+def test_ten_a_minute_start_six_seconds_apart_however_often_one_polls(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="call", rate="10/m")
     def call() -> None: ...
 

@@ -97,7 +97,7 @@ def test_a_skipped_or_repeated_hour_gives_one_run_and_moves_no_later_one(month, 
         (lambda: Cron("@daily", until="2030-06-30"), "until="),
     ],
 )
-def test_what_cannot_be_meant_is_refused(make, problem):
+def test_an_invalid_url_is_refused(make, problem):
     with pytest.raises(ConfigError, match=problem):
         make()
 

@@ -101,7 +101,7 @@ def test_a_time_that_someone_chose_uses_up_no_scheduled_run(clock: Clock) -> Non
         assert len(drain_through(app, hours=1)) == 1
 
 
-def test_a_scheduled_run_whose_job_cannot_be_added_is_still_owed(url: str, clock: Clock) -> None:
+def test_a_scheduled_run_whose_job_cannot_be_added_stays_due(url: str, clock: Clock) -> None:
     with scheduled(url, clock, "@hourly") as app, closing(sqlite3.connect(url.removeprefix("sqlite:///"))) as file:
         app.drain()
         file.execute("create trigger broken before insert on rota_jobs begin select raise(abort, 'no'); end")
@@ -153,7 +153,7 @@ def test_an_emptied_store_has_no_schedules(url: str, clock: Clock) -> None:
         assert [each.status for each in app.schedules()] == ["new"]
 
 
-def test_check_names_a_schedule_for_as_long_as_nobody_fires_it(clocked: Rota, clock: Clock) -> None:
+def test_check_names_a_schedule_for_as_long_as_no_worker_runs_it(clocked: Rota, clock: Clock) -> None:
     def told() -> list[str]:
         return [problem.text for problem in clocked.check() if problem.trouble == "schedule"]
 
@@ -186,7 +186,7 @@ def test_a_schedule_that_may_have_been_removed_is_a_problem_only_without_workers
         assert [problem.trouble for problem in old.check()] == ["schedule"]
 
 
-def test_an_expression_in_force_that_cannot_be_read_here_keeps_no_other_from_scheduled_run(url: str, clock: Clock) -> None:
+def test_an_unreadable_stored_expression_blocks_no_other_schedule(url: str, clock: Clock) -> None:
     with scheduled(url, clock, "@hourly") as app:
         app.task(name="tidy")(report).schedule("@hourly")
         app.drain()

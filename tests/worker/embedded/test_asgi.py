@@ -20,7 +20,7 @@ async def soon(check: Callable[[], object]) -> None:
     await asyncio.to_thread(eventually, check)
 
 
-def test_the_worker_works_within_the_life_that_exists_already(app: Rota) -> None:
+def test_the_worker_runs_inside_the_existing_lifespan(app: Rota) -> None:
     told: list[str] = []
 
     @app.task
@@ -46,7 +46,7 @@ def test_the_worker_works_within_the_life_that_exists_already(app: Rota) -> None
 
 
 @pytest.mark.slow
-def test_the_lives_of_two_apps_nest(app: Rota) -> None:
+def test_the_lifespans_of_two_apps_nest(app: Rota) -> None:
     other = Rota("memory://")
 
     @other.task
@@ -98,7 +98,7 @@ def test_a_mistake_keeps_the_server_from_starting(app: Rota) -> None:
 
 
 @pytest.mark.slow
-def test_one_lifespan_serves_several_lives(app: Rota) -> None:
+def test_one_lifespan_can_be_entered_several_times(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
@@ -146,7 +146,7 @@ def with_life(begun: str = "complete", ended: str = "complete") -> tuple[Any, li
     return application, told
 
 
-def test_a_plain_application_keeps_its_own_life(app: Rota) -> None:
+def test_a_plain_asgi_app_keeps_its_own_lifespan(app: Rota) -> None:
     application, told = with_life()
     server = Server(app.lifespan(worker=True).asgi(application))
     asyncio.run(server.live(lambda: eventually(app.workers)))
@@ -171,7 +171,7 @@ def test_a_failure_of_a_plain_application_is_reported(app: Rota, answers: tuple[
     assert app.workers() == []
 
 
-def test_a_plain_application_ends_its_own_life_where_the_worker_cannot_begin() -> None:
+def test_a_plain_asgi_app_shuts_down_its_lifespan_if_the_worker_cannot_start() -> None:
     application, told = with_life()
     server = Server(Rota("nothing://").lifespan(worker=True).asgi(application))
     with pytest.raises(ConfigError, match="no store is known"):

@@ -49,7 +49,7 @@ def test_outcomes_and_warnings_are_written_and_nothing_else() -> None:
         ]
 
 
-def test_of_several_the_first_that_is_left_writes() -> None:
+def test_only_the_first_remaining_reporter_writes() -> None:
     with program() as stream:
         one, other = ConsoleReporter(), ConsoleReporter()
         one.install()

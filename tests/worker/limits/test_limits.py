@@ -60,7 +60,7 @@ def test_two_workers_together_run_no_more_than_the_limit_allows(app: Rota) -> No
 
 
 @pytest.mark.slow(unless="postgres")
-def test_what_a_limit_holds_is_in_nobodys_way(app: Rota) -> None:
+def test_held_jobs_block_no_other_jobs(app: Rota) -> None:
     go = threading.Event()
     begun = threading.Event()
 
@@ -120,7 +120,7 @@ def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: R
 
 
 @pytest.mark.slow(unless="sqlite")
-def test_a_queue_of_which_all_is_held_gets_its_turns(app: Rota) -> None:
+def test_a_queue_whose_jobs_are_all_held_gets_its_turns(app: Rota) -> None:
     """A worker that serves all queues does not see it among those with queued jobs, save while its limit is looked at."""
     begun, go_on = threading.Event(), threading.Event()
     told: list[str] = []
@@ -352,7 +352,7 @@ def test_a_drain_runs_what_a_shared_rate_held_once_their_task_has_left_it(app: R
 
 
 @pytest.mark.slow(unless="redis")
-def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: str) -> None:
+def test_held_jobs_run_once_no_code_declares_their_limit(app: Rota, store_url: str) -> None:
     @app.task(name="narrow", concurrency=1)
     def narrow() -> None: ...
 
@@ -374,7 +374,7 @@ def test_what_a_limit_held_runs_once_no_code_declares_it(app: Rota, store_url: s
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_fast_rate_makes_an_idle_worker_look_no_more_often_than_its_poll_minimum(
+def test_a_fast_rate_makes_an_idle_worker_poll_no_more_often_than_its_poll_minimum(
     app: Rota, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     app.task(name="fast", rate="100/s")(lambda: None)

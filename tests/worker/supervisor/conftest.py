@@ -125,14 +125,14 @@ class Supervised:
         return self.wait()
 
 
-class Yard:
+class Launcher:
     """Starts workers in a folder with an app, and ends all that is left of them."""
 
     def __init__(self, folder: Path, url: str, app: Rota) -> None:
         self.folder = folder
         self.url = url
         self.app = app
-        self.ledger = folder / "ledger"
+        self.execution_log = folder / "ledger"
         self._started: list[Supervised] = []
         (folder / "shop.py").write_text(SHOP)
 
@@ -156,7 +156,7 @@ class Yard:
 
     def loaded(self) -> list[int]:
         """The ids of the processes that loaded the app."""
-        return [int(line) for line in Path(f"{self.ledger}.loaded").read_text().split()]
+        return [int(line) for line in Path(f"{self.execution_log}.loaded").read_text().split()]
 
     def close(self) -> None:
         for each in self._started:
@@ -183,9 +183,9 @@ def app(url: str) -> Iterator[Rota]:
 
 
 @pytest.fixture
-def yard(tmp_path: Path, url: str, app: Rota) -> Iterator[Yard]:
-    yard = Yard(tmp_path, url, app)
+def launcher(tmp_path: Path, url: str, app: Rota) -> Iterator[Launcher]:
+    launcher = Launcher(tmp_path, url, app)
     try:
-        yield yard
+        yield launcher
     finally:
-        yard.close()
+        launcher.close()

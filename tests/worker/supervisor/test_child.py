@@ -12,7 +12,7 @@ import pytest
 
 from rota.worker.supervisor.child import Child, Exited, Received
 from support.patience import PATIENCE
-from support.workers import eventually, room_for_files
+from support.workers import eventually, open_file_allowance
 
 pytestmark = pytest.mark.slow
 
@@ -29,7 +29,7 @@ def files() -> int:
 def test_where_too_few_files_can_be_open_none_is_left_open(room: int) -> None:
     before = files()
     for _ in range(3):
-        with room_for_files(room), pytest.raises(OSError, match="Too many open files"):
+        with open_file_allowance(room), pytest.raises(OSError, match="Too many open files"):
             begin()
     assert files() == before
 

@@ -17,75 +17,75 @@ from support.execution_log import account, starts
 from support.freeze import freeze
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
-from support.workers import eventually, grown
-from worker.supervisor.conftest import Yard
+from support.workers import eventually, wait_for_count
+from worker.supervisor.conftest import Launcher
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 
 @both
 @pytest.mark.full(unless="sqlite")
-def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(yard: Yard, app: Rota) -> None:
-    job = app.named("until").enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "2", "--lease", "10m")
-    yard.working(2)
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(launcher: Launcher, app: Rota) -> None:
+    job = app.named("until").enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "2", "--lease", "10m")
+    launcher.working(2)
+    eventually(lambda: starts(launcher.execution_log) == 1)
     [row] = [row for row in app.workers() if row.id == job.refresh().row.worker]
     os.kill(row.pid, signal.SIGKILL)
-    eventually(lambda: starts(yard.ledger) == 2)
-    (yard.folder / "go").touch()
+    eventually(lambda: starts(launcher.execution_log) == 2)
+    (launcher.folder / "go").touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert (job.attempt, [attempt.outcome for attempt in job.attempts()]) == (2, ["lost"])
-    assert row.pid not in yard.working(2)
+    assert row.pid not in launcher.working(2)
     parent.said(rf"\(pid {row.pid}\) was killed by SIGKILL: another starts at once")
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_so_do_those_of_the_only_process(yard: Yard, app: Rota) -> None:
-    job = app.named("until").enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "1", "--lease", "10m")
-    [pid] = yard.working(1)
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_so_do_those_of_the_only_process(launcher: Launcher, app: Rota) -> None:
+    job = app.named("until").enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "1", "--lease", "10m")
+    [pid] = launcher.working(1)
+    eventually(lambda: starts(launcher.execution_log) == 1)
     os.kill(pid, signal.SIGKILL)
-    eventually(lambda: starts(yard.ledger) == 2)
-    (yard.folder / "go").touch()
+    eventually(lambda: starts(launcher.execution_log) == 2)
+    (launcher.folder / "go").touch()
     assert (job.wait(PATIENCE).status, job.refresh().attempt) == (State.SUCCEEDED, 2)
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(yard: Yard, app: Rota) -> None:
+def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(launcher: Launcher, app: Rota) -> None:
     job = app.named("leave").using(max_attempts=1).enqueue()
-    parent = yard.start("--processes", "1", "--lease", "10m")
+    parent = launcher.start("--processes", "1", "--lease", "10m")
     assert job.wait(PATIENCE).status is State.FAILED
     assert "worker lost" in (job.reason or "")
     parent.said(r"exited with status 0: another starts at once")
-    yard.working(1)
+    launcher.working(1)
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
 @pytest.mark.full
-def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(yard: Yard, app: Rota) -> None:
+def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(launcher: Launcher, app: Rota) -> None:
     deadly = app.named("die").using(max_attempts=3).enqueue()
-    parent = yard.start("--processes", "2", "--concurrency", "1")
+    parent = launcher.start("--processes", "2", "--concurrency", "1")
     harmless = app.named("quick").enqueue()
-    grown(lambda: deadly.refresh().attempt, 3)
+    wait_for_count(lambda: deadly.refresh().attempt, 3)
     eventually(lambda: deadly.refresh().status.final and harmless.refresh().status.final, within=PATIENCE)
     assert (deadly.status, deadly.attempt) == (State.FAILED, 3)
     assert "worker lost" in (deadly.reason or "")
     assert harmless.status is State.SUCCEEDED
-    assert account(app, [deadly.id, harmless.id], yard.ledger).starts == 4
-    yard.working(2)
+    assert account(app, [deadly.id, harmless.id], launcher.execution_log).starts == 4
+    launcher.working(2)
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_the_waits_grow_while_processes_die_soon_after_their_start(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "1")
+def test_the_waits_grow_while_processes_die_soon_after_their_start(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "1")
     for number, said in enumerate(["at once", "in 1 s", "in 2 s"], 1):
-        [pid] = yard.working(1) if number == 1 else eventually(lambda: [p.pid for p in parent.processes()], within=PATIENCE)
+        [pid] = launcher.working(1) if number == 1 else eventually(lambda: [p.pid for p in parent.processes()], within=PATIENCE)
         os.kill(pid, signal.SIGKILL)
         assert parent.said(rf"\(pid {pid}\) was killed by SIGKILL: another starts (.*)") == [said]
     assert parent.log.count("another starts") == 3
@@ -100,17 +100,17 @@ def test_waits_and_shares_are_bounded() -> None:
 
 
 @pytest.mark.slow
-def test_a_process_that_stands_still_is_killed_and_replaced(yard: Yard, app: Rota) -> None:
-    job = app.named("until").enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
-    yard.working(2)
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_a_process_that_stands_still_is_killed_and_replaced(launcher: Launcher, app: Rota) -> None:
+    job = app.named("until").enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
+    launcher.working(2)
+    eventually(lambda: starts(launcher.execution_log) == 1)
     [row] = [row for row in app.workers() if row.id == job.refresh().row.worker]
-    freeze(row.pid, yard.url)
+    freeze(row.pid, launcher.url)
     parent.said(rf"\(pid {row.pid}\) has been unresponsive for \d s and is killed")
-    (yard.folder / "go").touch()
+    (launcher.folder / "go").touch()
     assert (job.wait(PATIENCE).status, job.refresh().attempt) == (State.SUCCEEDED, 2)
-    assert row.pid not in yard.working(2)
+    assert row.pid not in launcher.working(2)
     assert parent.stopped() == 0
 
 
@@ -139,10 +139,10 @@ def quick() -> None:
 
 
 @pytest.mark.slow
-def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_gets_on(yard: Yard, app: Rota) -> None:
-    (yard.folder / "locks.py").write_text(DEADLOCK)
-    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s", app="locks:app")
-    yard.working(2)
+def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_gets_on(launcher: Launcher, app: Rota) -> None:
+    (launcher.folder / "locks.py").write_text(DEADLOCK)
+    parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s", app="locks:app")
+    launcher.working(2)
     stuck = app.named("deadlock").using(max_attempts=1).enqueue()
     [pid] = eventually(lambda: [row.pid for row in app.workers() if row.id == stuck.refresh().row.worker])
     ids = []
@@ -155,7 +155,7 @@ def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_get
     eventually(lambda: stuck.refresh().status.final, within=PATIENCE)
     assert (stuck.status, stuck.attempt) == (State.FAILED, 1)
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    assert pid not in yard.working(2)
+    assert pid not in launcher.working(2)
     assert parent.stopped() == 0
 
 
@@ -177,21 +177,23 @@ def hog() -> None:
 
 
 @pytest.mark.slow
-def test_a_task_function_that_holds_pythons_lock_for_longer_than_the_lease_is_no_reason_to_kill(yard: Yard, app: Rota) -> None:
-    (yard.folder / "hogs.py").write_text(HOG)
+def test_a_task_function_that_holds_pythons_lock_for_longer_than_the_lease_is_no_reason_to_kill(
+    launcher: Launcher, app: Rota
+) -> None:
+    (launcher.folder / "hogs.py").write_text(HOG)
     job = app.named("hog").using(max_attempts=1).enqueue()
-    parent = yard.start("--processes", "1", "--lease", "1s", "--wedged-after", "60s", app="hogs:app")
+    parent = launcher.start("--processes", "1", "--lease", "1s", "--wedged-after", "60s", app="hogs:app")
     eventually(lambda: job.refresh().status.final)
-    assert starts(yard.ledger) == 1  # whether its end counts is up to who looked at the lease meanwhile
+    assert starts(launcher.execution_log) == 1  # whether its end counts is up to who looked at the lease meanwhile
     assert parent.stopped() == 0
     assert "killed" not in parent.log
 
 
 @pytest.mark.slow
-def test_what_was_frozen_as_a_whole_goes_on_as_it_was(yard: Yard, app: Rota) -> None:
+def test_what_was_frozen_as_a_whole_goes_on_as_it_was(launcher: Launcher, app: Rota) -> None:
     """As a container that is paused, or a machine that sleeps: the supervisor knows that it was held up itself."""
-    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
-    pids = yard.working(2)
+    parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
+    pids = launcher.working(2)
     frozen = [psutil.Process(parent.pid), *parent.processes()]
     for process in frozen:
         process.suspend()
@@ -206,28 +208,28 @@ def test_what_was_frozen_as_a_whole_goes_on_as_it_was(yard: Yard, app: Rota) -> 
 
 
 @pytest.fixture
-def frail(tmp_path: Path) -> Iterator[tuple[PostgresServer, Yard]]:
-    """A server that the test may stop, and a yard on it."""
+def disposable_server(tmp_path: Path) -> Iterator[tuple[PostgresServer, Launcher]]:
+    """A server that the test may stop, and a launcher of workers on it."""
     server = PostgresServer()
     try:
         server.start()
         with Rota(server.url()) as app:
             app.store.open()
-            yard = Yard(tmp_path, server.url(), app)
+            launcher = Launcher(tmp_path, server.url(), app)
             try:
-                yield server, yard
+                yield server, launcher
             finally:
-                yard.close()
+                launcher.close()
     finally:
         server.close()
 
 
 @pytest.mark.slow
-def test_an_unavailable_or_hung_database_ends_no_worker(frail: tuple[PostgresServer, Yard]) -> None:
+def test_an_unavailable_or_hung_database_ends_no_worker(disposable_server: tuple[PostgresServer, Launcher]) -> None:
     """Although nobody gets on with it for longer than a process may be silent."""
-    server, yard = frail
-    parent = yard.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
-    pids = yard.working(2)
+    server, launcher = disposable_server
+    parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
+    pids = launcher.working(2)
     server.stop()
     parent.said("the store is unavailable", times=4)
     server.start()
@@ -235,7 +237,7 @@ def test_an_unavailable_or_hung_database_ends_no_worker(frail: tuple[PostgresSer
     with server.paused():
         until = time.monotonic() + 8
         eventually(lambda: time.monotonic() > until)
-    assert yard.app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
+    assert launcher.app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     assert sorted(process.pid for process in parent.processes()) == sorted(pids)
     assert "killed" not in parent.log
     assert parent.stopped() == 0

@@ -12,7 +12,7 @@ import pytest
 from rota import Rota, State
 from support.execution_log import starts
 from support.workers import eventually
-from worker.supervisor.conftest import Supervised, Yard
+from worker.supervisor.conftest import Launcher, Supervised
 
 pytestmark = pytest.mark.slow
 
@@ -36,44 +36,44 @@ Early = Callable[..., Supervised]
 
 
 @pytest.fixture
-def early(yard: Yard) -> Early:
+def early(launcher: Launcher) -> Early:
     """Start a worker that sends itself a signal when it loads a module."""
-    (yard.folder / "early.py").write_text(EARLY)
+    (launcher.folder / "early.py").write_text(EARLY)
 
     def start(*options: str, number: int, at: str, within: str = "parent") -> Supervised:
-        return yard.start(*options, module="early", SHOP_AT=at, SHOP_SIGNAL=str(int(number)), SHOP_IN=within)
+        return launcher.start(*options, module="early", SHOP_AT=at, SHOP_SIGNAL=str(int(number)), SHOP_IN=within)
 
     return start
 
 
 @pytest.mark.parametrize("at", ["rota.cli.group", "rota.worker.supervisor.supervisor"])
 @pytest.mark.full(unless="group")
-def test_a_hang_up_ends_no_supervisor(yard: Yard, app: Rota, early: Early, at: str) -> None:
+def test_a_hang_up_ends_no_supervisor(launcher: Launcher, app: Rota, early: Early, at: str) -> None:
     parent = early("--processes", "1", number=signal.SIGHUP, at=at)
     parent.said("rolling restart: done")
-    yard.working(1)
+    launcher.working(1)
     assert parent.stopped() == 0
 
 
 @pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGINT])
 def test_what_a_terminal_sends_to_all_a_worker_leaves_to_its_supervisor(
-    yard: Yard, app: Rota, early: Early, number: int
+    launcher: Launcher, app: Rota, early: Early, number: int
 ) -> None:
     parent = early("--processes", "1", number=number, at="rota.cli.group", within="child")
-    yard.working(1)
+    launcher.working(1)
     assert parent.stopped() == 0
     assert "another starts" not in parent.log
     assert "Traceback" not in parent.log
 
 
-def test_a_supervisor_that_is_interrupted_starts_nothing(yard: Yard, early: Early) -> None:
+def test_a_supervisor_that_is_interrupted_starts_nothing(launcher: Launcher, early: Early) -> None:
     parent = early("--processes", "2", number=signal.SIGINT, at="rota.cli.commands.worker")
     assert parent.wait() == 0
     assert "Traceback" not in parent.log
 
 
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGHUP, -signal.SIGHUP), (signal.SIGINT, 130)])
-def test_a_lone_worker_ends_as_ever(yard: Yard, early: Early, number: int, status: int) -> None:
+def test_a_lone_worker_ends_as_ever(launcher: Launcher, early: Early, number: int, status: int) -> None:
     lone = early(number=number, at="rota.cli.group")
     assert lone.wait() == status
     assert lone.log == ""
@@ -97,31 +97,33 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 
 
 @pytest.fixture
-def seated(yard: Yard) -> Early:
+def start_on_terminal(launcher: Launcher) -> Early:
     """Start a worker on a terminal of its own, which ends when the file `end` is there."""
 
     def start(*options: str, how: str) -> Supervised:
-        return yard.start(*options, before=(sys.executable, "-c", ON_A_TERMINAL, str(yard.folder / "end"), how))
+        return launcher.start(*options, before=(sys.executable, "-c", ON_A_TERMINAL, str(launcher.folder / "end"), how))
 
     return start
 
 
 @pytest.mark.parametrize("options", [(), ("--processes", "1")], ids=["lone", "supervised"])
-def test_the_end_of_its_terminal_stops_it(yard: Yard, app: Rota, seated: Early, options: tuple[str, ...]) -> None:
-    parent = seated(*options, "--shutdown-timeout", "0.1s", how="plain")
-    job = app.named("until").enqueue(str(yard.folder / "never"))
-    eventually(lambda: starts(yard.ledger, job.id) == 1)
-    (yard.folder / "end").touch()
+def test_the_end_of_its_terminal_stops_it(
+    launcher: Launcher, app: Rota, start_on_terminal: Early, options: tuple[str, ...]
+) -> None:
+    parent = start_on_terminal(*options, "--shutdown-timeout", "0.1s", how="plain")
+    job = app.named("until").enqueue(str(launcher.folder / "never"))
+    eventually(lambda: starts(launcher.execution_log, job.id) == 1)
+    (launcher.folder / "end").touch()
     assert parent.wait() == 0
     assert (job.refresh().status, job.attempt, app.workers()) == (State.QUEUED, 0, [])
 
 
 @pytest.mark.parametrize("options", [(), ("--processes", "1")], ids=["lone", "supervised"])
 @pytest.mark.full(unless="supervised")
-def test_with_nohup_it_goes_on(yard: Yard, app: Rota, seated: Early, options: tuple[str, ...]) -> None:
-    parent = seated(*options, how="nohup")
-    yard.working(1)
-    (yard.folder / "end").touch()
+def test_with_nohup_it_goes_on(launcher: Launcher, app: Rota, start_on_terminal: Early, options: tuple[str, ...]) -> None:
+    parent = start_on_terminal(*options, how="nohup")
+    launcher.working(1)
+    (launcher.folder / "end").touch()
     if options:
         parent.said("rolling restart: done")
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED

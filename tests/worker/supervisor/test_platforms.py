@@ -13,7 +13,7 @@ from support.capabilities import PID_NAMESPACE, may_unshare
 from support.execution_log import starts
 from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import Supervised, Yard
+from worker.supervisor.conftest import Launcher, Supervised
 
 pytestmark = pytest.mark.slow
 
@@ -44,12 +44,12 @@ def first_process(started: Supervised) -> psutil.Process:
 
 
 @needs_namespace
-def test_as_process_one_it_honours_signals_and_leaves_no_zombies(yard: Yard, app: Rota) -> None:
-    (yard.folder / "orphans.py").write_text(ORPHANS)
-    outer = yard.start("--processes", "2", app="orphans:app", before=PID_NAMESPACE)
+def test_as_process_one_it_honours_signals_and_leaves_no_zombies(launcher: Launcher, app: Rota) -> None:
+    (launcher.folder / "orphans.py").write_text(ORPHANS)
+    outer = launcher.start("--processes", "2", app="orphans:app", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
-    orphan = yard.folder / "orphan"
+    orphan = launcher.folder / "orphan"
     assert app.named("orphan").enqueue(str(orphan)).wait(60).status is State.SUCCEEDED
     eventually(orphan.exists)
     eventually(lambda: [child.status() for child in supervisor.children()].count(psutil.STATUS_ZOMBIE) == 0)
@@ -62,8 +62,8 @@ def test_as_process_one_it_honours_signals_and_leaves_no_zombies(yard: Yard, app
 
 
 @needs_namespace
-def test_when_process_one_is_killed_nothing_is_left(yard: Yard, app: Rota) -> None:
-    outer = yard.start("--processes", "2", before=PID_NAMESPACE)
+def test_when_process_one_is_killed_nothing_is_left(launcher: Launcher, app: Rota) -> None:
+    outer = launcher.start("--processes", "2", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
     children = supervisor.children()
@@ -88,15 +88,15 @@ main()
 """
 
 
-def test_it_runs_on_a_system_without_the_signals_and_calls_of_unix(yard: Yard, app: Rota, tmp_path: Path) -> None:
+def test_it_runs_on_a_system_without_the_signals_and_calls_of_unix(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
     (tmp_path / "elsewhere.py").write_text(ELSEWHERE)
-    parent = yard.start("--processes", "2", before=(), module="elsewhere")
-    first = yard.working(2)
+    parent = launcher.start("--processes", "2", before=(), module="elsewhere")
+    first = launcher.working(2)
     psutil.Process(first[0]).kill()
     eventually(lambda: len(app.workers()) == 2 and first[0] not in [row.pid for row in app.workers()], within=PATIENCE)
     job = app.named("quick").enqueue()
     assert job.wait(60).status is State.SUCCEEDED
-    assert starts(yard.ledger) == 1
+    assert starts(launcher.execution_log) == 1
     parent.send(signal.SIGINT)
     assert parent.wait() == 0
     assert "Traceback" not in parent.log

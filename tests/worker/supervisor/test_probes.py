@@ -15,7 +15,7 @@ from rota import Rota
 from support.execution_log import starts
 from support.redis_servers import RedisServer
 from support.workers import eventually, working
-from worker.supervisor.conftest import SHOP, Yard
+from worker.supervisor.conftest import SHOP, Launcher
 
 pytestmark = pytest.mark.slow
 
@@ -45,31 +45,31 @@ def get(port: int, path: str) -> tuple[int, str]:
 
 @MODES
 def test_it_is_live_throughout_and_ready_only_while_it_takes_jobs(
-    yard: Yard, app: Rota, port: int, options: tuple[str, ...]
+    launcher: Launcher, app: Rota, port: int, options: tuple[str, ...]
 ) -> None:
-    (yard.folder / "shop.py").write_text(SHOP + "while not os.path.exists('load'):\n    time.sleep(0.01)\n")
-    worker = yard.start(*listen(port), *options)
+    (launcher.folder / "shop.py").write_text(SHOP + "while not os.path.exists('load'):\n    time.sleep(0.01)\n")
+    worker = launcher.start(*listen(port), *options)
     eventually(lambda: "the app is loading" in get(port, "/readyz")[1])
     assert (get(port, "/livez"), get(port, "/readyz")[0], get(port, "/")[0]) == (OK, 503, 404)
-    (yard.folder / "load").touch()
+    (launcher.folder / "load").touch()
     with socket.create_connection(("127.0.0.1", port)):  # a client that sends nothing blocks no probe
         eventually(lambda: get(port, "/readyz") == OK)
     assert len(app.workers()) == (2 if options else 1)
-    job = app.named("until").enqueue(path=str(yard.folder / "gate"))
-    eventually(lambda: starts(yard.ledger, job.id) == 1)
+    job = app.named("until").enqueue(path=str(launcher.folder / "gate"))
+    eventually(lambda: starts(launcher.execution_log, job.id) == 1)
     worker.send(signal.SIGTERM)
     eventually(lambda: get(port, "/readyz") == (503, "shutting down\n"))
     assert get(port, "/livez") == OK
-    (yard.folder / "gate").touch()
+    (launcher.folder / "gate").touch()
     assert worker.wait() == 0
 
 
 @MODES
 @pytest.mark.slow
-def test_a_store_outage_fails_only_readiness(yard: Yard, port: int, options: tuple[str, ...]) -> None:
+def test_a_store_outage_fails_only_readiness(launcher: Launcher, port: int, options: tuple[str, ...]) -> None:
     with closing(RedisServer()) as server:
         server.start()
-        yard.start(*listen(port), *options, SHOP_URL=server.url())
+        launcher.start(*listen(port), *options, SHOP_URL=server.url())
         eventually(lambda: get(port, "/readyz") == OK)
         server.stop()
         eventually(lambda: "the store is unavailable" in get(port, "/readyz")[1])
@@ -78,9 +78,9 @@ def test_a_store_outage_fails_only_readiness(yard: Yard, port: int, options: tup
         eventually(lambda: get(port, "/readyz") == OK)
 
 
-def test_a_port_in_use_is_an_error(yard: Yard) -> None:
+def test_a_port_in_use_is_an_error(launcher: Launcher) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
-        worker = yard.start(*listen(taken.getsockname()[1]))
+        worker = launcher.start(*listen(taken.getsockname()[1]))
         assert worker.wait() != 0
     assert "choose another --health-port" in worker.log
     assert "Traceback" not in worker.log

@@ -10,7 +10,7 @@ from rota import Rota, State
 from support.execution_log import account, lines, starts
 from support.patience import PATIENCE
 from support.workers import eventually, has_exited
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 pytestmark = pytest.mark.slow
 
@@ -32,9 +32,9 @@ def leak(megabytes: int) -> None:
 
 
 @pytest.mark.slow
-def test_a_process_is_replaced_after_so_many_jobs(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--max-jobs", "40", "--name", "only")
-    [first] = yard.working(1)
+def test_a_process_is_replaced_after_so_many_jobs(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--max-jobs", "40", "--name", "only")
+    [first] = launcher.working(1)
     parent.said("serves all queues")  # or that would be taken for the greeting of its successor
     ids: list[str] = []
     for _ in range(2):
@@ -45,20 +45,22 @@ def test_a_process_is_replaced_after_so_many_jobs(yard: Yard, app: Rota) -> None
             eventually(lambda jobs=jobs: all(job.refresh().status.final for job in jobs))
         eventually(lambda before=before: "serves all queues" in parent.log[before:])
         eventually(lambda: len(app.workers()) == 1)
-    assert yard.working(1) != [first]
+    assert launcher.working(1) != [first]
     assert [row.name for row in app.workers()] == ["only-1"]
-    done = account(app, ids, yard.ledger)
+    done = account(app, ids, launcher.execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
     assert parent.stopped() == 0
 
 
 @pytest.mark.parametrize("processes", [2])
-def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(yard: Yard, app: Rota, processes: int) -> None:
-    (yard.folder / "leaks.py").write_text(LEAK)
-    parent = yard.start("--processes", str(processes), "--max-memory", "200MB", app="leaks:app")
-    before = yard.working(processes)
+def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(
+    launcher: Launcher, app: Rota, processes: int
+) -> None:
+    (launcher.folder / "leaks.py").write_text(LEAK)
+    parent = launcher.start("--processes", str(processes), "--max-memory", "200MB", app="leaks:app")
+    before = launcher.working(processes)
     assert app.named("leak").enqueue(300).wait(60).status is State.SUCCEEDED
-    [grown] = {line.pid for line in lines(yard.ledger)}
+    [grown] = {line.pid for line in lines(launcher.execution_log)}
     [seen] = parent.said(rf"\(pid {grown}\) is being replaced: it uses (\d+) MB of memory")
     assert 180 <= int(seen) < 400  # it may be seen while it grows, and its own limit is nine tenths of the given one or more
     eventually(lambda: grown not in [row.pid for row in app.workers()] and len(app.workers()) == processes, within=PATIENCE)
@@ -67,16 +69,16 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(y
 
 
 @pytest.mark.slow
-def test_what_is_due_while_its_successor_cannot_start_goes_on_working(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--max-jobs", "1")
-    [first] = yard.working(1)
-    good = (yard.folder / "shop.py").read_text()
-    (yard.folder / "shop.py").write_text("this is no Python")
+def test_what_is_due_while_its_successor_cannot_start_goes_on_working(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--max-jobs", "1")
+    [first] = launcher.working(1)
+    good = (launcher.folder / "shop.py").read_text()
+    (launcher.folder / "shop.py").write_text("this is no Python")
     for _ in range(2):
         assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     parent.said("before it could take over from worker 1")
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
-    (yard.folder / "shop.py").write_text(good)
+    (launcher.folder / "shop.py").write_text(good)
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [first]), within=PATIENCE)
     assert parent.stopped() == 0
 
@@ -84,18 +86,18 @@ def test_what_is_due_while_its_successor_cannot_start_goes_on_working(yard: Yard
 @pytest.mark.slow
 @pytest.mark.parametrize("end", ["finish", "SIGTERM", "SIGHUP"])
 @pytest.mark.full(unless="finish|SIGTERM")
-def test_a_recycled_process_keeps_its_job_until_it_ends_or_a_signal_comes(yard: Yard, app: Rota, end: str) -> None:
-    parent = yard.start("--max-jobs", "1", "--shutdown-timeout", "0")
-    [first] = yard.working(1)
-    long = app.named("until").enqueue(str(yard.folder / "go"))
-    eventually(lambda: starts(yard.ledger, long.id) == 1)
+def test_a_recycled_process_keeps_its_job_until_it_ends_or_a_signal_comes(launcher: Launcher, app: Rota, end: str) -> None:
+    parent = launcher.start("--max-jobs", "1", "--shutdown-timeout", "0")
+    [first] = launcher.working(1)
+    long = app.named("until").enqueue(str(launcher.folder / "go"))
+    eventually(lambda: starts(launcher.execution_log, long.id) == 1)
     app.named("quick").enqueue()
     eventually(lambda: [row.queues for row in app.workers() if row.pid == first] == [[]])
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
-    eventually(lambda: len({row.pid for row in app.workers()} | set(yard.loaded())) == 3)  # recycled once more
+    eventually(lambda: len({row.pid for row in app.workers()} | set(launcher.loaded())) == 3)  # recycled once more
     assert [(row.state, row.claim) for row in app.store.get([long.id])] == [(State.RUNNING, 1)]
     if end == "finish":
-        (yard.folder / "go").touch()
+        (launcher.folder / "go").touch()
     else:
         parent.send(getattr(signal, end))
     eventually(lambda: has_exited(first))

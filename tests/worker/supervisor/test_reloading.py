@@ -12,7 +12,7 @@ from rota import Rota, State
 from support.execution_log import starts
 from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import Supervised, Yard
+from worker.supervisor.conftest import Launcher, Supervised
 
 pytestmark = pytest.mark.slow
 
@@ -20,27 +20,27 @@ CHANGED = r"\d\d:\d\d:\d\d (.*) changed: releasing jobs and restarting workers"
 
 
 @pytest.fixture
-def package(yard: Yard) -> Path:
-    """The yard's app as a package of its own, below the directory that its store and log are in."""
-    folder = yard.folder / "stall"
+def package(launcher: Launcher) -> Path:
+    """The launcher's app as a package of its own, below the directory that its store and log are in."""
+    folder = launcher.folder / "stall"
     folder.mkdir()
     (folder / "__init__.py").touch()
     (folder / "words.py").write_text("GREETING = 'hello'\n")
-    text = (yard.folder / "shop.py").read_text().replace("app = Rota(", "from stall.words import GREETING\n\napp = Rota(")
+    text = (launcher.folder / "shop.py").read_text().replace("app = Rota(", "from stall.words import GREETING\n\napp = Rota(")
     (folder / "tasks.py").write_text(text)
     return folder
 
 
 @pytest.fixture
-def parent(yard: Yard, package: Path) -> Iterator[Supervised]:
-    started = yard.start("--reload", app="stall.tasks:app")
-    yard.working(1)
+def parent(launcher: Launcher, package: Path) -> Iterator[Supervised]:
+    started = launcher.start("--reload", app="stall.tasks:app")
+    launcher.working(1)
     yield started
     assert started.stopped() == 0
 
 
-def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, package: Path, app: Rota) -> None:
-    [before] = yard.working(1)
+def test_only_a_real_change_of_code_is_one(parent: Supervised, launcher: Launcher, package: Path, app: Rota) -> None:
+    [before] = launcher.working(1)
     (package / "words.py").read_text()
     (package / "words.py").touch()
     (package / "words.py").chmod(0o600)
@@ -61,24 +61,24 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, yard: Yard, packa
     assert parent.log.count("changed: ") == 1
     assert "watchfiles" not in parent.log
     assert ") runs 1 worker\n" in parent.log
-    assert yard.working(1) == yard.loaded()[-1:]
-    assert len(yard.loaded()) == 2
+    assert launcher.working(1) == launcher.loaded()[-1:]
+    assert len(launcher.loaded()) == 2
 
 
-def test_a_running_job_is_released_and_begins_anew(parent: Supervised, yard: Yard, package: Path, app: Rota) -> None:
-    job = app.named("until").using(max_attempts=1).enqueue(str(yard.folder / "go"))
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_a_running_job_is_released_and_begins_anew(parent: Supervised, launcher: Launcher, package: Path, app: Rota) -> None:
+    job = app.named("until").using(max_attempts=1).enqueue(str(launcher.folder / "go"))
+    eventually(lambda: starts(launcher.execution_log) == 1)
     (package / "new.py").write_text("NEW = True\n")
     assert parent.said(CHANGED) == ["new.py"]
-    eventually(lambda: starts(yard.ledger) == 2, within=PATIENCE)
+    eventually(lambda: starts(launcher.execution_log) == 2, within=PATIENCE)
     assert job.refresh().attempt == 1
-    (yard.folder / "go").touch()
+    (launcher.folder / "go").touch()
     assert job.wait(60).status is State.SUCCEEDED
     assert job.row.excused == 1
 
 
 def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
-    parent: Supervised, yard: Yard, package: Path, app: Rota
+    parent: Supervised, launcher: Launcher, package: Path, app: Rota
 ) -> None:
     (package / "words.py").write_text("GREETING = \n")
     parent.said("during startup: waiting for a file to change")
@@ -86,32 +86,34 @@ def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
     assert parent.processes() == []
     assert app.workers() == []
     (package / "words.py").write_text("GREETING = 'there you are'\n")
-    yard.working(1)
+    launcher.working(1)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
 
 
 @pytest.mark.full
-def test_one_that_does_not_load_at_the_start_is_no_end_either(yard: Yard, package: Path, app: Rota) -> None:
+def test_one_that_does_not_load_at_the_start_is_no_end_either(launcher: Launcher, package: Path, app: Rota) -> None:
     (package / "words.py").write_text("GREETING = \n")
-    parent = yard.start("--reload", "--processes", "2", app="stall.tasks:app")
+    parent = launcher.start("--reload", "--processes", "2", app="stall.tasks:app")
     parent.said("during startup: waiting for a file to change", times=2)
     (package / "words.py").write_text("GREETING = 'late'\n")
-    yard.working(2)
+    launcher.working(2)
     assert parent.stopped() == 0
 
 
-def test_what_is_missing_for_it_is_named(yard: Yard, package: Path) -> None:
-    (yard.folder / "without.py").write_text("import sys\nsys.modules['watchfiles'] = None\nfrom rota.cli import main\nmain()\n")
-    parent = yard.start("--reload", app="stall.tasks:app", module="without")
+def test_what_is_missing_for_it_is_named(launcher: Launcher, package: Path) -> None:
+    (launcher.folder / "without.py").write_text(
+        "import sys\nsys.modules['watchfiles'] = None\nfrom rota.cli import main\nmain()\n"
+    )
+    parent = launcher.start("--reload", app="stall.tasks:app", module="without")
     assert parent.wait() == 1
     assert parent.log == "rota: --reload needs the package watchfiles: pip install 'rota[reload]'\n"
 
 
-def test_other_directories_may_be_watched(yard: Yard, package: Path, app: Rota) -> None:
-    other = yard.folder / "library"
+def test_other_directories_may_be_watched(launcher: Launcher, package: Path, app: Rota) -> None:
+    other = launcher.folder / "library"
     other.mkdir()
-    parent = yard.start("--reload", "--reload-dir", "library", app="stall.tasks:app")
-    [before] = yard.working(1)
+    parent = launcher.start("--reload", "--reload-dir", "library", app="stall.tasks:app")
+    [before] = launcher.working(1)
     (package / "words.py").write_text("GREETING = 'unheard'\n")
     (other / "tools.py").write_text("x = 1\n")
     assert parent.said(CHANGED) == ["tools.py"]

@@ -15,9 +15,9 @@ from support.workers import eventually
 pytestmark = pytest.mark.slow
 
 
-def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(yard) -> None:
-    app, supervisor = yard.app, yard.start("--processes", "1", "--name", "w")
-    [pid] = yard.working(1)
+def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(launcher) -> None:
+    app, supervisor = launcher.app, launcher.start("--processes", "1", "--name", "w")
+    [pid] = launcher.working(1)
     app.quiet_workers("w-1", wait=True, timeout=PATIENCE)
     job = app.named("quick").enqueue()
     for replace in (partial(os.kill, pid, signal.SIGKILL), partial(supervisor.send, signal.SIGHUP)):
@@ -31,14 +31,14 @@ def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(yard) 
     assert app.named("quick").enqueue().wait(PATIENCE).status == "succeeded"
 
 
-def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last(yard) -> None:
-    app, supervisor = yard.app, yard.start("--processes", "2", "--name", "w")
-    yard.working(2)
+def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last(launcher) -> None:
+    app, supervisor = launcher.app, launcher.start("--processes", "2", "--name", "w")
+    launcher.working(2)
     app.stop_workers("w-1", wait=True, timeout=PATIENCE)
     supervisor.send(signal.SIGHUP)
     supervisor.said("rolling restart: done")
-    yard.working(1)
-    assert ([each.name for each in app.workers()], len(yard.loaded())) == (["w-2"], 3)
+    launcher.working(1)
+    assert ([each.name for each in app.workers()], len(launcher.loaded())) == (["w-2"], 3)
     app.stop_workers("*")
     assert (supervisor.wait(), app.workers()) == (0, [])
     assert "ERROR" not in supervisor.log
@@ -53,21 +53,21 @@ while os.path.exists("slow"):
 
 
 @pytest.mark.parametrize(("name", "processes"), [("*", 1), ("w", 2)])
-def test_a_request_reaches_a_worker_that_is_restarting(yard, name: str, processes: int) -> None:
-    app, importing = yard.app, yard.folder / "ledger.importing"
-    with (yard.folder / "shop.py").open("a") as module:
+def test_a_request_reaches_a_worker_that_is_restarting(launcher, name: str, processes: int) -> None:
+    app, importing = launcher.app, launcher.folder / "ledger.importing"
+    with (launcher.folder / "shop.py").open("a") as module:
         module.write(GATE)
     app.quiet_workers("*")  # before the supervisor, and so not meant for it
-    yard.start("--processes", str(processes), "--name", "w")
-    pid = yard.working(processes)[0]
+    launcher.start("--processes", str(processes), "--name", "w")
+    pid = launcher.working(processes)[0]
     assert {(row.supervisor, row.quiet) for row in app.workers()} == {("w", False)}
-    (yard.folder / "slow").touch()
+    (launcher.folder / "slow").touch()
     os.kill(pid, signal.SIGKILL)
     eventually(lambda: len(importing.read_text()) > processes)
     app.store.leave(next((row.id for row in app.workers() if row.pid == pid), "gone"))
     app.quiet_workers(name, wait=True, timeout=PATIENCE)
     job = app.named("quick").enqueue()
-    (yard.folder / "slow").unlink()
+    (launcher.folder / "slow").unlink()
     *_, new = eventually(lambda: [row.quiet for row in app.workers()] == [True] * processes and app.workers())
     assert states(job) == ["queued"]
     app.resume_workers(new.id, wait=True, timeout=PATIENCE)
@@ -88,12 +88,12 @@ app.task(name="isolated", max_attempts=1, isolated=True)(convert)
 """
 
 
-def test_a_signal_to_every_process_uses_no_attempt_even_if_the_programs_get_it_first(yard) -> None:
-    with (yard.folder / "shop.py").open("a") as module:
+def test_a_signal_to_every_process_uses_no_attempt_even_if_the_programs_get_it_first(launcher) -> None:
+    with (launcher.folder / "shop.py").open("a") as module:
         module.write(PROGRAM)
-    supervisor = yard.start("--processes", "1")
-    jobs = [yard.app.named(name).using(max_attempts=1).enqueue() for name in ("in_thread", "isolated")]
-    eventually(lambda: len(list(yard.folder.glob("*.program"))) == 2)
+    supervisor = launcher.start("--processes", "1")
+    jobs = [launcher.app.named(name).using(max_attempts=1).enqueue() for name in ("in_thread", "isolated")]
+    eventually(lambda: len(list(launcher.folder.glob("*.program"))) == 2)
     for process in reversed(supervisor.processes()):
         process.terminate()
     assert (supervisor.stopped(), states(*jobs)) == (0, ["queued", "queued"])

@@ -15,38 +15,40 @@ from rota.worker.supervisor.rolling_restart import RollingRestart
 from support.execution_log import account, starts
 from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 DONE = "rolling restart: done, every worker is a new process"
 
 
 @pytest.mark.slow
-def test_one_after_another_is_replaced_while_jobs_run_to_their_end(yard: Yard, app: Rota) -> None:
-    go = yard.folder / "go"
+def test_one_after_another_is_replaced_while_jobs_run_to_their_end(launcher: Launcher, app: Rota) -> None:
+    go = launcher.folder / "go"
     jobs = app.named("until").enqueue_many([(str(go),)] * 2)
-    parent = yard.start("--processes", "2", "--concurrency", "1")
-    before = yard.working(2)
-    eventually(lambda: starts(yard.ledger) == 2)
+    parent = launcher.start("--processes", "2", "--concurrency", "1")
+    before = launcher.working(2)
+    eventually(lambda: starts(launcher.execution_log) == 2)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
     assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "2"]
     go.touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
-    assert not {*before} & {*yard.working(2)}
+    assert not {*before} & {*launcher.working(2)}
     assert {job.attempt for job in jobs} == {1}
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(yard: Yard, app: Rota, tmp_path: Path) -> None:
+def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(
+    launcher: Launcher, app: Rota, tmp_path: Path
+) -> None:
     for release in ("one", "two"):
         (tmp_path / release).mkdir()
         text = (tmp_path / "shop.py").read_text().replace('name="quick"', f'name="{release}"')
         (tmp_path / release / "release.py").write_text(text)
     (tmp_path / "current").symlink_to("one")
-    parent = yard.start("--processes", "2", "--app-dir", "current", app="release:app")
-    yard.working(2)
+    parent = launcher.start("--processes", "2", "--app-dir", "current", app="release:app")
+    launcher.working(2)
     (tmp_path / "next").symlink_to("two")
     (tmp_path / "next").rename(tmp_path / "current")
     parent.send(signal.SIGHUP)
@@ -56,22 +58,22 @@ def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(ya
 
 
 @pytest.mark.slow
-def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2")
-    before = yard.working(2)
-    good = (yard.folder / "shop.py").read_text()
-    (yard.folder / "shop.py").write_text(good + "\nthis is no Python\n")
+def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2")
+    before = launcher.working(2)
+    good = (launcher.folder / "shop.py").read_text()
+    (launcher.folder / "shop.py").write_text(good + "\nthis is no Python\n")
     parent.send(signal.SIGHUP)
     parent.said(r"rolling restart: worker 1 \(pid \d+\) exited with status 1 during startup, so no more are replaced")
     assert sorted(process.pid for process in parent.processes()) == sorted(before)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
-    (yard.folder / "shop.py").write_text(good)
+    (launcher.folder / "shop.py").write_text(good)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
     # Only now is it certain that the first restart never went on to worker 2.
     assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "1", "2"]
     assert parent.log.count("SyntaxError: ") == 1
-    assert not {*before} & {*yard.working(2)}
+    assert not {*before} & {*launcher.working(2)}
     assert parent.stopped() == 0
 
 
@@ -88,9 +90,9 @@ def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
 
 
 @pytest.mark.slow
-def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2")
-    yard.working(2)
+def test_a_stop_during_it_ends_all(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2")
+    launcher.working(2)
     parent.send(signal.SIGHUP)
     parent.said("is being replaced")
     children = parent.processes()
@@ -100,12 +102,12 @@ def test_a_stop_during_it_ends_all(yard: Yard, app: Rota) -> None:
 
 
 @pytest.mark.full
-def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2")
-    yard.working(2)
+def test_two_in_a_row_end_with_the_newest_code_everywhere(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2")
+    launcher.working(2)
     parent.send(signal.SIGHUP)
     parent.said("is being replaced")
-    (yard.folder / "shop.py").write_text((yard.folder / "shop.py").read_text().replace('name="quick"', 'name="newest"'))
+    (launcher.folder / "shop.py").write_text((launcher.folder / "shop.py").read_text().replace('name="quick"', 'name="newest"'))
     parent.send(signal.SIGHUP)
     parent.said(DONE)
     eventually(
@@ -117,9 +119,9 @@ def test_two_in_a_row_end_with_the_newest_code_everywhere(yard: Yard, app: Rota)
 @pytest.mark.slow
 @both
 @pytest.mark.full(unless="sqlite")
-def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2")
-    yard.working(2)
+def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2")
+    launcher.working(2)
     parent.send(signal.SIGHUP)
     ids: list[str] = []
     fewest = 2
@@ -132,35 +134,35 @@ def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(
 
     eventually(enqueued_until_done, within=PATIENCE)
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
-    done = account(app, ids, yard.ledger)
+    done = account(app, ids, launcher.execution_log)
     assert (done.starts, done.repeated, fewest) == (len(ids), {}, 2)
     assert parent.stopped() == 0
 
 
 @pytest.mark.full
-def test_two_deploys_during_one_job_use_up_no_attempt(yard: Yard, app: Rota) -> None:
-    job = app.named("until").using(max_attempts=1).enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "1", "--shutdown-timeout", "0.1s")
+def test_two_deploys_during_one_job_use_up_no_attempt(launcher: Launcher, app: Rota) -> None:
+    job = app.named("until").using(max_attempts=1).enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "1", "--shutdown-timeout", "0.1s")
     for deploy in (1, 2):
-        eventually(lambda deploy=deploy: starts(yard.ledger) == deploy, within=PATIENCE)
+        eventually(lambda deploy=deploy: starts(launcher.execution_log) == deploy, within=PATIENCE)
         parent.send(signal.SIGHUP)
         parent.said(DONE, times=deploy)
-    eventually(lambda: starts(yard.ledger) == 3, within=PATIENCE)
-    (yard.folder / "go").touch()
+    eventually(lambda: starts(launcher.execution_log) == 3, within=PATIENCE)
+    (launcher.folder / "go").touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert (job.attempt, job.row.excused) == (1, 2)
     assert parent.stopped() == 0
 
 
 @pytest.mark.full
-def test_a_restart_frees_the_permits_of_released_jobs(yard: Yard, app: Rota) -> None:
-    jobs = app.named("single").enqueue_many([(str(yard.folder / "go"),)] * 2)
-    parent = yard.start("--processes", "2", "--shutdown-timeout", "0.1s")
-    eventually(lambda: starts(yard.ledger) == 1)
-    yard.working(2)
+def test_a_restart_frees_the_permits_of_released_jobs(launcher: Launcher, app: Rota) -> None:
+    jobs = app.named("single").enqueue_many([(str(launcher.folder / "go"),)] * 2)
+    parent = launcher.start("--processes", "2", "--shutdown-timeout", "0.1s")
+    eventually(lambda: starts(launcher.execution_log) == 1)
+    launcher.working(2)
     parent.send(signal.SIGHUP)
     parent.said(DONE)
-    eventually(lambda: starts(yard.ledger) >= 2, within=PATIENCE)
-    (yard.folder / "go").touch()
+    eventually(lambda: starts(launcher.execution_log) >= 2, within=PATIENCE)
+    (launcher.folder / "go").touch()
     assert [(job.wait(PATIENCE).status, job.refresh().attempt) for job in jobs] == [(State.SUCCEEDED, 1)] * 2
     assert parent.stopped() == 0

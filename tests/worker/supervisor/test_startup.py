@@ -10,14 +10,14 @@ import pytest
 
 from rota import Rota, State
 from support.postgres_servers import PostgresServer
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 pytestmark = pytest.mark.slow
 
 
-def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(yard: Yard, tmp_path: Path) -> None:
+def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(launcher: Launcher, tmp_path: Path) -> None:
     (tmp_path / "broken.py").write_text("import no_such_dependency\n")
-    parent = yard.start("--processes", "3", app="broken:app")
+    parent = launcher.start("--processes", "3", app="broken:app")
     assert parent.wait() == 1
     assert parent.log.count("ModuleNotFoundError: No module named 'no_such_dependency'") == 1
     assert "exited with status 1 during startup: the supervisor exits" in parent.log
@@ -25,8 +25,8 @@ def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(yard: 
 
 @pytest.mark.parametrize("named", ["no_such_module:app", ".\\\\workers.py", "shop:nothing", "shop:SHOP_URL", ""])
 @pytest.mark.full(unless="no_such|nothing")
-def test_an_app_that_is_not_there_is_wrong_usage(yard: Yard, named: str) -> None:
-    parent = yard.start("--processes", "2", app=named)
+def test_an_app_that_is_not_there_is_wrong_usage(launcher: Launcher, named: str) -> None:
+    parent = launcher.start("--processes", "2", app=named)
     assert parent.wait() == 2
     assert "Traceback" not in parent.log
     assert parent.log.count("rota: --app") == 1
@@ -44,17 +44,17 @@ def test_an_app_that_is_not_there_is_wrong_usage(yard: Yard, named: str) -> None
     ],
 )
 def test_a_setting_that_cannot_be_right_is_reported_in_a_line(
-    yard: Yard, options: tuple[str, ...], status: int, said: str
+    launcher: Launcher, options: tuple[str, ...], status: int, said: str
 ) -> None:
-    parent = yard.start(*options)
+    parent = launcher.start(*options)
     assert parent.wait() == status
     assert parent.log.count(said) == 1
     assert "Traceback" not in parent.log
 
 
-def test_closed_standard_streams_are_no_trouble(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2", before=("sh", "-c", 'exec "$@" 0<&- 1>&- 2>&-', "sh"))
-    yard.working(2)
+def test_closed_standard_streams_are_no_trouble(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2", before=("sh", "-c", 'exec "$@" 0<&- 1>&- 2>&-', "sh"))
+    launcher.working(2)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0
 
@@ -66,28 +66,28 @@ def test_processes_that_start_on_a_full_server_wait_for_it(tmp_path: Path) -> No
         server.start()
         with Rota(server.url(application_name="test")) as app, ExitStack() as others:
             app.store.open()
-            yard = Yard(tmp_path, server.url(), app)
-            others.callback(yard.close)
+            launcher = Launcher(tmp_path, server.url(), app)
+            others.callback(launcher.close)
             with ExitStack() as crowd:
                 with pytest.raises(psycopg.OperationalError):
                     while True:
                         crowd.enter_context(server.connect())
-                parent = yard.start("--processes", "4", "--concurrency", "20")
+                parent = launcher.start("--processes", "4", "--concurrency", "20")
                 parent.said("the store is unavailable", times=8)
                 children = [process.pid for process in parent.processes()]
-            assert sorted(yard.working(4)) == sorted(children)
+            assert sorted(launcher.working(4)) == sorted(children)
             assert sum(" rota: " in said for said in server.backends().values()) <= 20
             assert parent.stopped() == 0
     finally:
         server.close()
 
 
-def test_children_use_the_supervisors_app_directory(yard: Yard, app: Rota, tmp_path: Path) -> None:
+def test_children_use_the_supervisors_app_directory(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
     package = tmp_path / "src" / "stall"
     package.mkdir(parents=True)
     (package / "__init__.py").touch()
     (package / "tasks.py").write_text((tmp_path / "shop.py").read_text())
     job = app.named("quick").enqueue()
-    parent = yard.start("--processes", "2", "--app-dir", "src", app="stall.tasks:app")
+    parent = launcher.start("--processes", "2", "--app-dir", "src", app="stall.tasks:app")
     assert job.wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0

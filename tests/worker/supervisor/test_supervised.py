@@ -16,7 +16,7 @@ from support.execution_log import account, lines, starts
 from support.freeze import freeze
 from support.patience import PATIENCE
 from support.workers import eventually
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
@@ -24,26 +24,26 @@ both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 @both
 @pytest.mark.slow
 @pytest.mark.full(unless="sqlite")
-def test_so_many_workers_share_the_jobs_and_end_together(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2", "--name", "front", "--concurrency", "2")
-    pids = yard.working(2)
+def test_so_many_workers_share_the_jobs_and_end_together(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2", "--name", "front", "--concurrency", "2")
+    pids = launcher.working(2)
     assert sorted(row.name for row in app.workers()) == ["front-1", "front-2"]
     assert sorted(pids) == sorted(process.pid for process in parent.processes())
-    jobs = app.named("until").enqueue_many([(str(yard.folder / "go"),)] * 4)
-    eventually(lambda: starts(yard.ledger) == 4)
-    assert {line.pid for line in lines(yard.ledger)} == set(pids)
-    (yard.folder / "go").touch()
+    jobs = app.named("until").enqueue_many([(str(launcher.folder / "go"),)] * 4)
+    eventually(lambda: starts(launcher.execution_log) == 4)
+    assert {line.pid for line in lines(launcher.execution_log)} == set(pids)
+    (launcher.folder / "go").touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
     assert parent.stopped() == 0
     assert app.workers() == []
     assert parent.log.rstrip().endswith("all workers have exited")
-    assert account(app, [job.id for job in jobs], yard.ledger).repeated == {}
+    assert account(app, [job.id for job in jobs], launcher.execution_log).repeated == {}
 
 
 @pytest.mark.full
-def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_up(yard: Yard, app: Rota) -> None:
+def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_up(launcher: Launcher, app: Rota) -> None:
     good, odd, more = app.named("quick").enqueue(), app.send("no.such.task"), app.named("quick").enqueue()
-    parent = yard.start("--processes", "2")
+    parent = launcher.start("--processes", "2")
     assert {job.wait(PATIENCE).status for job in (good, more)} == {State.SUCCEEDED}
     eventually(lambda: odd.refresh().row.excused > 1 and odd.status is State.SCHEDULED)
     assert odd.attempt == 0
@@ -52,18 +52,18 @@ def test_a_task_that_no_worker_knows_is_looked_at_now_and_then_and_holds_nobody_
 
 
 @pytest.mark.slow
-def test_the_supervisor_runs_none_of_the_apps_code_and_stays_small(yard: Yard) -> None:
-    parent = yard.start("--processes", "1", cold=True)
-    yard.working(1)
-    assert parent.pid not in yard.loaded()
+def test_the_supervisor_runs_none_of_the_apps_code_and_stays_small(launcher: Launcher) -> None:
+    parent = launcher.start("--processes", "1", cold=True)
+    launcher.working(1)
+    assert parent.pid not in launcher.loaded()
     assert not any(".db" in file.path for file in psutil.Process(parent.pid).open_files())
     assert psutil.Process(parent.pid).memory_info().rss < 45_000_000
 
 
 @pytest.mark.slow
-def test_its_lines_are_objects_where_the_workers_are(yard: Yard) -> None:
-    parent = yard.start("--processes", "1", "--log-format", "json")
-    yard.working(1)
+def test_its_lines_are_objects_where_the_workers_are(launcher: Launcher) -> None:
+    parent = launcher.start("--processes", "1", "--log-format", "json")
+    launcher.working(1)
     assert parent.stopped() == 0
     told = [json.loads(line) for line in parent.log.splitlines()]
     first = next(line for line in told if line["message"].startswith("supervisor (pid"))
@@ -75,9 +75,9 @@ def test_its_lines_are_objects_where_the_workers_are(yard: Yard) -> None:
 
 
 @pytest.mark.slow
-def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None:
-    parent = yard.start("--processes", "2", "--name", "front")
-    yard.working(2)
+def test_each_line_reports_which_process_wrote_it(launcher: Launcher, app: Rota) -> None:
+    parent = launcher.start("--processes", "2", "--name", "front")
+    launcher.working(2)
     called = {"front-1", "front-2"}
     jobs = app.named("quick").enqueue_many([()] * 5)
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
@@ -92,47 +92,47 @@ def test_each_line_reports_which_process_wrote_it(yard: Yard, app: Rota) -> None
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.slow
 @pytest.mark.full(unless="15")
-def test_running_jobs_may_end_within_the_time_of_a_stop(yard: Yard, app: Rota, number: int) -> None:
-    job = app.named("until").enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "2")
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_running_jobs_may_end_within_the_time_of_a_stop(launcher: Launcher, app: Rota, number: int) -> None:
+    job = app.named("until").enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "2")
+    eventually(lambda: starts(launcher.execution_log) == 1)
     parent.send(number)
     parent.said(r"stopping: 1 running")
-    (yard.folder / "go").touch()
+    (launcher.folder / "go").touch()
     assert parent.wait() == 0
     assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 1)
 
 
 @pytest.mark.slow
-def test_a_signal_to_the_whole_group_counts_once(yard: Yard, app: Rota) -> None:
+def test_a_signal_to_the_whole_group_counts_once(launcher: Launcher, app: Rota) -> None:
     """As a terminal sends Ctrl+C: the children have it from the terminal and from the supervisor."""
-    job = app.named("until").enqueue(str(yard.folder / "go"))
-    parent = yard.start("--processes", "2")
-    yard.working(2)
-    eventually(lambda: starts(yard.ledger) == 1)
+    job = app.named("until").enqueue(str(launcher.folder / "go"))
+    parent = launcher.start("--processes", "2")
+    launcher.working(2)
+    eventually(lambda: starts(launcher.execution_log) == 1)
     for process in (psutil.Process(parent.pid), *parent.processes()):
         process.send_signal(signal.SIGINT)
     parent.said(r"stopping: \d running", times=2)
-    (yard.folder / "go").touch()
+    (launcher.folder / "go").touch()
     assert parent.wait() == 0
     assert (job.refresh().status, job.attempt) == (State.SUCCEEDED, 1)
     assert "Traceback" not in parent.log
 
 
 @pytest.mark.full
-def test_a_job_due_in_an_hour_keeps_nobody(yard: Yard, app: Rota) -> None:
+def test_a_job_due_in_an_hour_keeps_nobody(launcher: Launcher, app: Rota) -> None:
     job = app.named("quick").using(delay=3600).enqueue()
-    parent = yard.start("--processes", "2", "--shutdown-timeout", "10m")
-    yard.working(2)
+    parent = launcher.start("--processes", "2", "--shutdown-timeout", "10m")
+    launcher.working(2)
     assert parent.stopped() == 0
     assert job.refresh().status is State.SCHEDULED
 
 
 @pytest.mark.slow
-def test_a_second_signal_releases_at_once(yard: Yard, app: Rota) -> None:
-    jobs = app.named("until").enqueue_many([(str(yard.folder / "never"),)] * 2)
-    parent = yard.start("--processes", "2", "--concurrency", "1", "--shutdown-timeout", "10m")
-    eventually(lambda: starts(yard.ledger) == 2)
+def test_a_second_signal_releases_at_once(launcher: Launcher, app: Rota) -> None:
+    jobs = app.named("until").enqueue_many([(str(launcher.folder / "never"),)] * 2)
+    parent = launcher.start("--processes", "2", "--concurrency", "1", "--shutdown-timeout", "10m")
+    eventually(lambda: starts(launcher.execution_log) == 2)
     parent.send(signal.SIGTERM)
     parent.said("stopping 2 workers")
     parent.send(signal.SIGINT)
@@ -153,11 +153,11 @@ sys.exit(Supervisor(plan).run())
 
 
 @pytest.mark.slow
-def test_a_process_that_does_not_end_in_time_is_killed(yard: Yard, app: Rota) -> None:
-    (yard.folder / "impatient.py").write_text(IMPATIENT)
-    parent = yard.start(module="impatient")
-    [first, _] = yard.working(2)
-    freeze(first, yard.url)  # so that the other can end
+def test_a_process_that_does_not_end_in_time_is_killed(launcher: Launcher, app: Rota) -> None:
+    (launcher.folder / "impatient.py").write_text(IMPATIENT)
+    parent = launcher.start(module="impatient")
+    [first, _] = launcher.working(2)
+    freeze(first, launcher.url)  # so that the other can end
     assert parent.stopped() == 1
     assert f"(pid {first}) did not exit in time and is killed" in parent.log
     assert parent.log.count("did not exit in time") == 1
@@ -175,24 +175,24 @@ sys.exit(Supervisor(SupervisorConfig(["./begin", *sys.argv[1:]])).run())
 
 
 @pytest.mark.slow
-def test_what_the_system_cannot_start_is_tried_again(yard: Yard, app: Rota) -> None:
+def test_what_the_system_cannot_start_is_tried_again(launcher: Launcher, app: Rota) -> None:
     """As while a deploy has taken away the interpreter, or where there are too many processes."""
-    (yard.folder / "late.py").write_text(LATE)
-    parent = yard.start(module="late")
+    (launcher.folder / "late.py").write_text(LATE)
+    parent = launcher.start(module="late")
     parent.said("worker 1 could not be started; next try in 1 s: .*No such file or directory")
-    (yard.folder / "begun").write_text(f'#!/bin/sh\nexec {sys.executable} -m rota "$@"\n')
-    (yard.folder / "begun").chmod(0o755)
-    (yard.folder / "begun").rename(yard.folder / "begin")
-    yard.working(1)
+    (launcher.folder / "begun").write_text(f'#!/bin/sh\nexec {sys.executable} -m rota "$@"\n')
+    (launcher.folder / "begun").chmod(0o755)
+    (launcher.folder / "begun").rename(launcher.folder / "begin")
+    launcher.working(1)
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_children_do_not_outlive_a_supervisor_that_is_killed(yard: Yard, app: Rota) -> None:
-    job = app.named("until").enqueue(str(yard.folder / "never"))
-    parent = yard.start("--processes", "2", "--shutdown-timeout", "0.2s")
-    yard.working(2)
-    eventually(lambda: starts(yard.ledger) == 1)
+def test_children_do_not_outlive_a_supervisor_that_is_killed(launcher: Launcher, app: Rota) -> None:
+    job = app.named("until").enqueue(str(launcher.folder / "never"))
+    parent = launcher.start("--processes", "2", "--shutdown-timeout", "0.2s")
+    launcher.working(2)
+    eventually(lambda: starts(launcher.execution_log) == 1)
     children = parent.processes()
     parent.send(signal.SIGKILL)
     assert psutil.wait_procs(children, timeout=30)[1] == []
@@ -202,9 +202,9 @@ def test_children_do_not_outlive_a_supervisor_that_is_killed(yard: Yard, app: Ro
 
 
 @pytest.mark.slow
-def test_a_process_that_is_still_loading_ends_with_its_supervisor(yard: Yard, tmp_path: Path) -> None:
+def test_a_process_that_is_still_loading_ends_with_its_supervisor(launcher: Launcher, tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text("import os, time\nfrom pathlib import Path\nPath('begun').touch()\ntime.sleep(3600)\n")
-    parent = yard.start("--processes", "1", app="slow:app")
+    parent = launcher.start("--processes", "1", app="slow:app")
     eventually((tmp_path / "begun").exists)
     children = parent.processes()
     parent.send(signal.SIGKILL)
@@ -212,16 +212,16 @@ def test_a_process_that_is_still_loading_ends_with_its_supervisor(yard: Yard, tm
 
 
 @pytest.mark.slow
-def test_a_stop_does_not_wait_for_what_is_still_loading(yard: Yard, tmp_path: Path) -> None:
+def test_a_stop_does_not_wait_for_what_is_still_loading(launcher: Launcher, tmp_path: Path) -> None:
     (tmp_path / "slow.py").write_text("import os, time\nfrom pathlib import Path\nPath('begun').touch()\ntime.sleep(3600)\n")
-    parent = yard.start("--processes", "1", app="slow:app")
+    parent = launcher.start("--processes", "1", app="slow:app")
     eventually((tmp_path / "begun").exists)
     assert parent.stopped() == 0
     assert "Traceback" not in parent.log
 
 
 @pytest.mark.slow
-def test_programs_that_jobs_start_are_no_children_of_the_supervisor(yard: Yard, app: Rota, tmp_path: Path) -> None:
+def test_programs_that_jobs_start_are_no_children_of_the_supervisor(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
     told = tmp_path / "told"
     (tmp_path / "tell.py").write_text(
         "import os, subprocess, sys\nfrom rota import Rota\napp = Rota(os.environ['SHOP_URL'])\n"
@@ -230,7 +230,7 @@ def test_programs_that_jobs_start_are_no_children_of_the_supervisor(yard: Yard, 
         "    said = subprocess.run([sys.executable, '-c', code], capture_output=True, text=True, check=True).stdout\n"
         "    open(path, 'w').write(said)\n"
     )
-    parent = yard.start("--processes", "1", app="tell:app")
+    parent = launcher.start("--processes", "1", app="tell:app")
     assert app.named("tell").enqueue(str(told)).wait(60).status is State.SUCCEEDED
     assert told.read_text() == "None ['0', '1', '2', '3']\n"
     assert parent.stopped() == 0

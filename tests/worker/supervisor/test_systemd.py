@@ -14,7 +14,7 @@ import pytest
 from rota import Rota
 from rota.worker.supervisor.systemd import Notifier
 from support.workers import eventually
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 pytestmark = pytest.mark.slow
 
@@ -52,17 +52,19 @@ def manager(request: pytest.FixtureRequest) -> Iterator[Manager]:
         manager.close()
 
 
-def test_a_supervisor_reports_that_it_is_ready_well_restarting_and_stopping(yard: Yard, app: Rota, manager: Manager) -> None:
-    parent = yard.start("--processes", "2", NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="2000000")
+def test_a_supervisor_reports_that_it_is_ready_well_restarting_and_stopping(
+    launcher: Launcher, app: Rota, manager: Manager
+) -> None:
+    parent = launcher.start("--processes", "2", NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="2000000")
     manager.hears("READY=1\nSTATUS=2 workers")
     assert len(parent.processes()) == 2
     manager.hears("WATCHDOG=1", times=2)
-    yard.working(2)
+    launcher.working(2)
     parent.send(signal.SIGHUP)
     manager.hears("RELOADING=1\nMONOTONIC_USEC=")
     manager.hears("READY=1", times=2)
     parent.said("rolling restart: done")
-    (yard.folder / "shop.py").write_text("this is no Python")
+    (launcher.folder / "shop.py").write_text("this is no Python")
     parent.send(signal.SIGHUP)
     manager.hears("READY=1\nSTATUS=rolling restart failed: a new worker did not start")
     assert parent.stopped() == 0
@@ -70,15 +72,15 @@ def test_a_supervisor_reports_that_it_is_ready_well_restarting_and_stopping(yard
     assert told[-1] == "STOPPING=1\nSTATUS=waiting for running jobs"
 
 
-def test_it_is_not_ready_while_a_process_cannot_load_the_app(yard: Yard, manager: Manager, tmp_path: Path) -> None:
+def test_it_is_not_ready_while_a_process_cannot_load_the_app(launcher: Launcher, manager: Manager, tmp_path: Path) -> None:
     (tmp_path / "broken.py").write_text("import no_such_dependency\n")
-    parent = yard.start("--processes", "2", app="broken:app", NOTIFY_SOCKET=manager.address)
+    parent = launcher.start("--processes", "2", app="broken:app", NOTIFY_SOCKET=manager.address)
     assert parent.wait() == 1
     assert not any(message.startswith("READY") for message in manager.heard)
 
 
-def test_a_worker_without_a_supervisor_reports_the_same(yard: Yard, app: Rota, manager: Manager) -> None:
-    worker = yard.start(NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="1000000")
+def test_a_worker_without_a_supervisor_reports_the_same(launcher: Launcher, app: Rota, manager: Manager) -> None:
+    worker = launcher.start(NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="1000000")
     manager.hears("READY=1")
     manager.hears("STATUS=working")
     manager.hears("WATCHDOG=1", times=2)

@@ -9,15 +9,15 @@ import pytest
 
 from rota import Rota
 from support.workers import eventually, has_exited
-from worker.supervisor.conftest import Yard
+from worker.supervisor.conftest import Launcher
 
 pytestmark = pytest.mark.slow
 
 APP = "worker.forking_tasks:app"
 
 
-def test_forked_children_can_be_terminated_and_can_log(yard: Yard, app: Rota) -> None:
-    worker = yard.start(app=APP)
+def test_forked_children_can_be_terminated_and_can_log(launcher: Launcher, app: Rota) -> None:
+    worker = launcher.start(app=APP)
     for name in ("terminate", "terminate_isolated"):
         assert app.named(name).enqueue().wait(60).result() == [-signal.SIGTERM] * 10
     app.named("log_in_child").enqueue()
@@ -26,9 +26,9 @@ def test_forked_children_can_be_terminated_and_can_log(yard: Yard, app: Rota) ->
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere, this needs a thread of the isolated process")
-def test_a_killed_worker_leaves_no_process_even_if_the_task_holds_the_gil(yard: Yard, app: Rota) -> None:
-    worker = yard.start(app=APP)
-    app.named("run_programs").enqueue(path=str(yard.ledger), detach=False, hold_gil=True)
-    pids = eventually(lambda: yard.ledger.exists() and yard.ledger.read_text().split())
+def test_a_killed_worker_leaves_no_process_even_if_the_task_holds_the_gil(launcher: Launcher, app: Rota) -> None:
+    worker = launcher.start(app=APP)
+    app.named("run_programs").enqueue(path=str(launcher.execution_log), detach=False, hold_gil=True)
+    pids = eventually(lambda: launcher.execution_log.exists() and launcher.execution_log.read_text().split())
     worker.send(signal.SIGKILL)
     eventually(lambda: all(has_exited(int(pid)) for pid in pids))
