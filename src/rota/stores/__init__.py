@@ -94,7 +94,7 @@ def is_built_in(url: str) -> bool:
 
 
 def as_it_is(url: str) -> dict[str, Any]:
-    """Return options for opening a store by URL alone, without changing any setting that its app may have chosen."""
+    """Return the options with which to open a store by its URL alone, so that no setting that its app chose is changed."""
     url = normalize_url(url)
     return {"journal": "kept"} if scheme_of(url) == "sqlite" and "journal" not in split_sqlite_options(url)[1] else {}
 

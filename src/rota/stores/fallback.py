@@ -33,7 +33,7 @@ from rota.stores.base.waiter import Waiter
 
 _MAX_EXAMINED = 500
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
-"""The first feature that names each method."""
+"""The first feature that names each method. The features are read in reverse, so that an earlier one overwrites a later."""
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
@@ -57,7 +57,8 @@ _EMPTY: dict[str, type] = {
 }
 """The methods whose replacement does nothing, each with the type of its empty result.
 
-A new method belongs here only if it is a read that a released feature makes: a store has no data of a feature that it refuses.
+Add a new method here only if it is a read that an already released feature calls. The empty result is then correct, because a
+store has no data of a feature that it refuses.
 """
 
 _REFUSALS = {
@@ -102,7 +103,7 @@ _NEEDS = {
     "at_most_once": "record_starts",
     "limits": "admit",
 }
-"""The features that have no operation of their own to refuse, each with a method that came with it."""
+"""The features that have no operation of their own to refuse, each with a method whose presence shows support for it."""
 
 
 def refusal(store: Store, feature: str, remedy: str = "") -> NotSupported | None:
@@ -135,6 +136,7 @@ def implements(store: object, method: str) -> bool:
 
 def check_options(store: Store, job: NewJob) -> None:
     """Raise `NotSupported` if the store would ignore one of the job's options."""
+    # Each entry has the option's value, a method whose presence shows support for the option, and the option's public name.
     for used, method, name in (
         (job.expiring, "cancel_expired", "expires"),
         (job.replace, "debounce", "replace"),
@@ -187,13 +189,13 @@ class _Wrapper:
 
 
 class _Replacements:
-    """Methods of `ExtendedStore` in terms of `Store`, at whatever cost. The list is closed: a new feature is refused."""
+    """Methods of `ExtendedStore` written with those of `Store`, however slow. No more are added: a new feature is refused."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
-        """A store without this method cannot have joined a transaction."""
+        """Call `finish`. A store without `finish_after` cannot have joined a transaction, so none is committed or open."""
         return Settled(frozenset(), self._store.finish(worker, ends, None, now).counted, frozenset())
 
     def append_step(
@@ -290,7 +292,7 @@ class _Replacements:
         return DueSchedules(now or 0, [], None)
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
-        """Declared schedules can be paused and resumed."""
+        """Change only a declared schedule, which is enough to pause and resume it. Tries again after a concurrent change."""
         while True:
             at, rows = self._store.schedules(now)
             before = next((row for row in rows if (row.task, row.name) == key), None)

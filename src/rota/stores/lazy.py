@@ -20,7 +20,8 @@ log = logging.getLogger("rota")
 class LazyStore:
     """Opens the store on first use, once for all threads. An app reaches its store only through this object.
 
-    `accident` says why the URL may be unintended. It is logged at the first use, unless the URL has been replaced by then.
+    `accident` says why the URL may be unintended. That reason is logged at the first use, unless the URL has been replaced by
+    then. If `make` is given, it creates the store in place of `open_store`.
     """
 
     def __init__(
@@ -91,7 +92,7 @@ class LazyStore:
 
     @contextmanager
     def borrow(self) -> Iterator[Store]:
-        """Yield the store if it is open, else an unopened one that is closed afterwards. For calls that must not open it."""
+        """Yield the store if it is open, else an unopened store that is closed afterwards. For calls that must not open it."""
         if self._store is not None:
             yield self._store
             return

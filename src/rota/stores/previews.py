@@ -24,7 +24,7 @@ def cut_job(job: JobRow, length: int = PREVIEW_LENGTH) -> JobRow:
 
 
 def whole_call(store: object, job: JobRow) -> JobRow:
-    """Return a job that this store has returned, with its whole arguments and context unless it has been deleted since."""
+    """Return the job with its full arguments and context, if `store` has cut them. A job that was deleted since stays cut."""
     if isinstance(store, _Previews) and (isinstance(job.args, Cut) or isinstance(job.context, Cut)):
         found = store.whole.get([job.id])
         if found:
@@ -33,7 +33,7 @@ def whole_call(store: object, job: JobRow) -> JobRow:
 
 
 def whole_result(store: object, link: Link) -> str | None:
-    """Return the whole result of a link that this store has returned, or `None` if it has been deleted since."""
+    """Return the full result of a link that was read from `store`, or `None` if the result is cut and the link is gone."""
     if not isinstance(link.result, Cut):
         return link.result
     whole_store = extended(cast("_Previews", store).whole)

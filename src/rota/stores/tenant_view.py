@@ -15,8 +15,8 @@ _PAGE = 500
 def tenant_view(store: Store, reach: Reach | None) -> Store:
     """Return the store with a `get` and a `find` that leave out the jobs beyond `reach`.
 
-    Searches, bulk changes and walks along dependencies load their jobs with these two. Counts still cover the whole store, and
-    so do the operations that take an id.
+    Searches, bulk changes and walks along dependencies load their jobs with `get` and `find`. Counts, and the other operations
+    that take an id, still cover the whole store.
     """
     return store if reach is None else cast("Store", _TenantView(store, reach))
 

@@ -68,8 +68,9 @@ class JobAdmin(Protocol):
     def flow(self, span: Micros, now: Micros | None = None) -> list[Throughput]:
         """Count the jobs that were enqueued, and those that finished, within the last `span`, by queue, worker and state.
 
-        Finished jobs that are not retained are in neither count. Reads only recent jobs, however large the store is. To allow
-        for clock skew, enqueued jobs are searched from ids generated five seconds before the period.
+        Finished jobs that are not retained are in neither count. Reads only recent jobs, however large the store is. An id
+        begins with its creation time, so enqueued jobs are found by id. To allow for clock skew, that search starts five
+        seconds before the period.
         """
         ...
 
@@ -82,7 +83,8 @@ class JobAdmin(Protocol):
     ) -> list[Changed]:
         """Cancel, retry or delete these jobs, and return a result for each, in the order of `ids`.
 
-        `TRANSITIONS` defines the states in which each is allowed. If `only` is given, jobs in other states are left unchanged.
+        `TRANSITIONS` defines the states in which each of these actions is allowed. If `only` is given, a job whose state is not
+        in `only` is left unchanged.
 
         A retry resets the attempts and makes the job due now. Claim numbers keep increasing, so earlier claims stay fenced. The
         job takes its unique key again; if another unfinished job has that key, the retry is refused and the state is unchanged.
@@ -93,9 +95,9 @@ class JobAdmin(Protocol):
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         """Change the priority, queue or due time of the waiting jobs among `ids`, and return a result for each id.
 
-        `only` works as in `change`. A job that is due in the future becomes scheduled, any other queued; a scheduled job stays
-        scheduled unless its due time is changed. A held job is queued, so that its limits are checked again. Running and
-        finished jobs are left unchanged. Notifies idle workers.
+        `only` works as in `change`. A job that is due in the future becomes scheduled, and any other job becomes queued. But a
+        scheduled job stays scheduled unless its due time is changed. A held job is queued, so that its limits are checked
+        again. Running and finished jobs are left unchanged. Notifies idle workers.
         """
         ...
 

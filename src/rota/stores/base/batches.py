@@ -15,15 +15,19 @@ class BatchOperations(Protocol):
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
         """Claim the oldest waiting items of a group, without permits, unless their queue or task is paused.
 
-        An item that was never claimed may be taken early, by as much as the `wait` in its own context. Any other item may be
-        taken once it is due. To make up for this, the store adds the wait to a future time that `edit` sets. It also adds the
-        wait to the time at which the item's last link is counted, but there at most half of the time until the item expires.
+        A new item, which was never claimed, may be taken before it is due, by as much as the `wait` in its own context. Any
+        other item may be taken once it is due. So that a new item is not taken too soon, the store adds the wait in two cases:
 
-        When `Group.size` such new items wait, one of them is queued early: by an item's insert or release, or by this call.
-        No other item is queued early until that item is among `ItemClaim.own`, so that its call finds a full batch.
+        - When `edit` sets a time in the future, the item is due one wait after that time.
+        - When the item's last link is counted, the item is due one wait later. Here the store adds at most half of the time
+          that is left until the item expires.
+
+        When `Group.size` new items are waiting, the store queues one of them early, to lead a call. The insert or release of an
+        item does this, and so does `claim_items`. No other item is queued early until the leading item appears in
+        `ItemClaim.own`, so that the leading item's call finds a full batch.
         """
         ...
 
     def count_items(self, group: Group, now: Micros | None = None) -> int:
-        """Return how many new items of a group a call could take now, up to its size."""
+        """Return how many new items of a group a call could take now, up to `Group.size`."""
         ...

@@ -45,9 +45,9 @@ class WorkerChannel(Protocol):
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
         """Sleep until `bell` is notified, a reply may have arrived, the store signals new work, or `timeout` seconds pass.
 
-        Returns whether the store signalled new work. Signals may be spurious, and those since the previous call count. If it
-        returns true, the claim `when_rung` has already been posted, using the store's clock, so that a new job starts without
-        further delay.
+        Returns whether the store signalled new work. A signal may be spurious, and a signal that came since the previous call
+        counts too. If the result is true, the channel has already posted the claim `when_rung`, using the store's clock, so
+        that a new job starts without further delay.
         """
         ...
 
@@ -68,7 +68,7 @@ class ChannelFeatures(Struct, frozen=True):
     reports_commits: bool = False
     """Whether every commit ends its `wait`, also one that adds no job."""
     post_idle: Callable[[Sequence[Completion], ClaimRequest], None] | None = None
-    """Replaces a `post` without a claim, if the worker will then wait with this request."""
+    """The worker calls this instead of a `post` without a claim, if it will then wait with the given `ClaimRequest`."""
     delivers: bool = False
     """Whether the store, after `post_idle`, claims a new job for the worker as soon as that job is enqueued."""
 

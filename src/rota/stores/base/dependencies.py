@@ -12,20 +12,26 @@ from rota.model import Count, JobRow, KeptOutcome, Link, NewJob, Waiting
 class WorkflowStore(Protocol):
     """The methods of `Feature.WORKFLOWS`, which eager mode also implements. With them, a store follows these rules.
 
-    - `insert` stores a job with `after`, or with an unfinished predecessor in its `sequence`, as `scheduled` and due `NEVER`. A
-      parent may come earlier in the same insert. An unknown parent raises `JobNotFound`, and nothing is inserted. A job that is
-      skipped for its key gets no links. A job whose parents have all finished may be released by the insert itself.
-    - However a parent finishes or is deleted, its outcome is copied to its links atomically, even if the parent is not kept.
-    - `promote` counts finished links, a bounded number per call, and `next_in` is zero while more remain. It queues a job whose
-      last link was counted, or schedules it for `not_before`. It cancels a job whose strict parent did not succeed, with that
-      parent's id and reason. `FinishResult.promote` asks the worker for this call, and `Promoted.settled` shows progress.
-    - Cancelling or deleting an unfinished job cancels the unfinished jobs that its steps enqueued.
-    - A manual retry or edit never skips a wait: a new time becomes `not_before`. A retry waits again for the parents that had
-      not succeeded, retries the jobs of its steps that had not, and joins its sequence at the end. It keeps the steps of a job
-      that failed or was cancelled, and drops those of a job that succeeded.
+    - `insert` stores a job as `scheduled` and due `NEVER` if the job has `after`, or has an unfinished predecessor in its
+      `sequence`. A parent may come earlier in the same insert. An unknown parent raises `JobNotFound`, and nothing is inserted.
+      A job that is skipped because its unique key is taken gets no links. If all of a job's parents have finished, the insert
+      itself may end the job's wait.
+    - When a parent finishes or is deleted, in whatever way, its outcome is copied atomically to the links that wait for it.
+      This also applies to a parent that is not kept.
+    - `promote` counts the links whose parents have finished: a counted link no longer makes its job wait. One call counts a
+      bounded number of links, and `next_in` is zero while more remain. `FinishResult.promote` asks the worker to call
+      `promote`, and `Promoted.settled` shows progress.
+    - When a job's last link is counted, `promote` queues the job, or schedules it for `not_before`. If a strict parent did not
+      succeed, `promote` cancels the job, with that parent's id and reason.
+    - Cancelling or deleting an unfinished job cancels its unfinished children, which are the jobs that its steps enqueued.
+    - A manual retry or an edit never skips a job's wait for other jobs: a new time becomes `not_before`.
+    - A retried job waits again for the parents that had not succeeded, and joins its sequence at the end. Its children that had
+      not succeeded are retried too. The job keeps its steps if it had failed or was cancelled, and loses them if it had
+      succeeded.
     - A job of a sequence starts only after all jobs inserted earlier with that sequence have finished, in whatever state.
-    - `Snoozed.parked` makes a job wait for its children. `counts` reports `NEVER` as the oldest due time of a group whose jobs
-      all wait. `dump` and `load` transfer `ExportedJob.links` and `ExportedJob.ticket`.
+    - `Snoozed.parked` makes a job wait for its children.
+    - If all jobs of a `Count` wait for other jobs, `counts` reports `NEVER` as their oldest due time.
+    - `dump` and `load` transfer `ExportedJob.links` and `ExportedJob.ticket`.
     - The reasons and errors are those of `rota.rules.dependencies`.
     - The first link, step or sequence shuts out older workers (`ExtendedStore.require`).
     """
@@ -68,16 +74,20 @@ class WorkflowStore(Protocol):
 class DependencyOperations(WorkflowStore, Protocol):
     """Dependencies across retries and pruning.
 
-    With `kept_outcome`, `replace_children`, `followed` and `unsettled_counts`, its links follow their parents.
+    A store that has `kept_outcome`, `replace_children`, `followed` and `unsettled_counts` keeps each link up to date with its
+    parent, by these rules.
 
-    - A manual retry of a parent makes its followers wait for it again, unless they are running, have finished, or have saved a
-      step since they went on from that link. So that no two jobs wait for each other, a follower that has a sequence or
-      followers of its own does not wait if the parent, or a job that the parent waits for, is behind another in a sequence.
-    - A manual retry of a finished job gives all its links their parents' current outcomes, or else their kept ones. It also
-      retries the children whose results were dropped. If a child that it would retry is gone, that link becomes `cancelled`
-      with the reason `rota.rules.dependencies.MISSING`.
-    - The links of a gather whose error was caught (`rota.rules.dependencies.CAUGHT`) keep their outcomes in a retry, and its
-      children are not repeated: the job replays the error, and may have undone their work.
+    - A manual retry of a parent makes its followers wait for that parent again. A follower does not wait again if it is
+      running, has finished, or has saved a step since it stopped waiting for that link.
+    - One more exception keeps two jobs from waiting for each other. Suppose that the retried parent, or a job that the parent
+      waits for, is behind another job in a sequence. Then a follower does not wait again if it has a sequence or followers of
+      its own.
+    - A manual retry of a finished job gives each of the job's links the current outcome of its parent, or else the parent's
+      `kept_outcome`. The retry also repeats the children whose results were dropped. If a child that would be repeated is gone,
+      the link to that child becomes `cancelled` with the reason `rota.rules.dependencies.MISSING`.
+    - If the task caught the error of a gather (`rota.rules.dependencies.CAUGHT`), a retry leaves the outcomes in that gather's
+      links unchanged, and does not repeat the gather's children. The reason is that the job replays the error, and may have
+      undone the children's work.
     """
 
     def halted_job(self, sequence: str) -> JobRow | None:
@@ -85,7 +95,7 @@ class DependencyOperations(WorkflowStore, Protocol):
         ...
 
     def blocking_halted(self, limit: int) -> list[str]:
-        """Return the ids of up to `limit` halted jobs whose sequence has unfinished ones, oldest first."""
+        """Return the ids of up to `limit` halted jobs whose sequence has unfinished jobs, oldest first."""
         ...
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
@@ -103,15 +113,18 @@ class DependencyOperations(WorkflowStore, Protocol):
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         """Count the scheduled jobs that are not due, but that `promote` would queue or cancel now, by queue and task.
 
-        Those are the jobs whose links have ended and are not counted yet, and the expired jobs that others wait for. `oldest`
-        is since when, or the current time if that is unknown. Writes nothing.
+        These are the jobs whose links have ended and are not counted yet, and the expired jobs that other jobs wait for.
+        `oldest` is the time since which `promote` could have done so, or the current time if that time is unknown. Writes
+        nothing.
         """
         ...
 
     def replace_children(
         self, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None = None
     ) -> bool:
-        """Insert jobs in place of a step's `MISSING` children, by link number. Other links, and their jobs, are left out.
+        """Insert jobs in place of a step's `MISSING` children. The keys of `children` are link numbers.
+
+        An entry whose link is not `MISSING` is skipped, and its job is not inserted.
 
         Returns false, and changes nothing more, unless the worker holds this claim of the job. Durable on return.
         """

@@ -25,11 +25,18 @@ class WrongDatabase(ConfigError):
 
 
 class Unverified(WrongDatabase):
-    """`Dialect.check` found no match without a connection of its own. Call `learn` and check again; then it is final."""
+    """`Dialect.check` found no match in what the dialect already knows, and did not connect to the store to learn more.
+
+    Call `learn` and check again. The result of that second check is final.
+    """
 
 
 class Template:
-    """A statement split at its parameters. A parameter may occur more than once."""
+    """A statement split at its parameters. A parameter may occur more than once.
+
+    `pieces` are the texts around the parameters, so there is one more piece than there are `names`. Each property joins the
+    pieces with the placeholders of one style, which the methods of `Statement` describe.
+    """
 
     def __init__(self, pieces: Sequence[str], names: Sequence[str]) -> None:
         self.pieces = pieces
@@ -91,8 +98,8 @@ class Statement:
 def postgres_error_details(error: BaseException) -> tuple[str | None, str]:
     """Return the SQLSTATE of a Postgres driver's error, if it has one, and its message.
 
-    Most drivers expose the code as an attribute; pg8000 passes a dict of the server's fields. SQLAlchemy before 2.1 prefixes
-    the message with the class of asyncpg's error.
+    Most drivers expose the code as an attribute. pg8000 passes a dict of the server's fields, in which `C` is the code and `M`
+    is the message. SQLAlchemy before 2.1 prefixes the message with the class of asyncpg's error.
     """
     fields = error.args[0] if error.args and isinstance(error.args[0], dict) else {}
     state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None) or fields.get("C")
@@ -115,8 +122,8 @@ def postgres_state(error: BaseException) -> str | None:
 class Dialect(Protocol):
     """Translates a store's queries into statements for the caller's connection, and the results into rows.
 
-    A dialect may also have `wrap(steps)`, which returns the steps with statements of its own before and after them. If it
-    has a true `learns_on_demand`, its `check` never calls `learn`, and raises `Unverified` instead.
+    A dialect may also have `wrap(steps)`, which returns the steps with statements of its own before and after them. If a
+    dialect has a true `learns_on_demand`, then `check` raises `Unverified` where it would otherwise call `learn`.
     """
 
     system: str
@@ -145,7 +152,8 @@ class Dialect(Protocol):
     def check(self, known_as: object | None) -> Steps[None]:
         """Verify that the connection is to the store's database. Raises `WrongDatabase`, naming both, if it is not.
 
-        If `known_as` identifies the connection, it is checked only once. The object is not kept alive.
+        `known_as` is an object that identifies the connection, or `None`. With such an object, the connection is checked only
+        once. The dialect does not keep the object alive.
         """
         ...
 

@@ -1,4 +1,4 @@
-"""`ExtendedStore`: the roles of all features, and the newer operations on jobs as such."""
+"""`ExtendedStore`: the roles of all features, and the newer operations on jobs that belong to no role."""
 
 from __future__ import annotations
 
@@ -54,10 +54,11 @@ class ExtendedStore(
     """
 
     def require(self, gate: Gate) -> None:
-        """Raise the required version to the gate's, unless it is already as high. It is never lowered.
+        """Raise the store's required version to the gate's version, unless it is already as high. It is never lowered.
 
-        From then on an older worker can neither claim nor register. It can still finish or release the jobs that it has, and
-        its heartbeats renew its lease but raise `SchemaMismatch`. If it dies, its jobs are rescued when its lease expires.
+        From then on an older worker can neither claim nor register. That worker can still finish or release the jobs that it
+        has. Its heartbeats renew its lease but raise `SchemaMismatch`. If the worker dies, its jobs are rescued when its lease
+        expires.
         """
         ...
 
@@ -65,14 +66,15 @@ class ExtendedStore(
         """Cancel up to `limit` waiting jobs whose expiry time has come, and return how many. `promote` does this first.
 
         Storing the first job with an expiry time raises the gate `EXPIRY`. A claim reports the time that is left, and the
-        worker decides. The time is cleared by the outcome of an attempt that started: any but a release that took no time.
+        worker decides whether the job has expired. The outcome of an attempt that started clears the job's expiry time. Every
+        attempt counts as started, except a release that took no time.
         """
         ...
 
     def try_insert(self, jobs: Sequence[NewJob], now: Micros | None = None, *, again: bool = False) -> list[Inserted]:
         """Like `insert`, but raise `Locked` after a brief wait for a lock. With `again`, it does not wait at all.
 
-        Only a store with row locks has it, so ask `implements` first.
+        Only a store with row locks has this method, so ask `implements` first.
         """
         ...
 
@@ -85,7 +87,7 @@ class ExtendedStore(
         ...
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:
-        """Replace the arguments of a failed or cancelled job if they are `expected`. Return whether it now has `args`."""
+        """Replace the arguments of a failed or cancelled job if they equal `expected`. Return whether it now has `args`."""
         ...
 
     def waiter(self, id: str) -> Waiter:

@@ -1,4 +1,7 @@
-"""Version gates, which shut out older workers: those before the last release, and those that would ignore a feature."""
+"""Version gates, which shut out workers that are older than the last release or that would ignore a feature.
+
+To raise a gate is to store its version as the oldest that a worker may have; see `ExtendedStore.require`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ class Gate(Struct, frozen=True):
 LAST_RELEASE = Gate(schema=39, layout=8)
 """The gate of 0.6.0, whose workers are the oldest that may share a store with this release.
 
-The SQL stores raise this gate in a migration, and Redis raises it when a worker meets one of an older layout.
+The SQL stores raise this gate in a migration. Redis raises it when a worker meets another worker of an older layout.
 The gates below therefore matter only to Redis and to custom stores.
 """
 EXPIRY = Gate(schema=14, layout=2)
@@ -31,4 +34,4 @@ LASTING_KEYS = Gate(schema=33, layout=7)
 KEY_SIZES = Gate(schema=34, layout=7)
 TASK_RETENTION = Gate(schema=34, layout=7)
 ENVELOPES = Gate(schema=37, layout=8)
-"""Messages that are posted to a key. An older worker would not hand them over."""
+"""Messages that are posted to a key. An older worker would not pass a job's unread messages on to the key's next job."""

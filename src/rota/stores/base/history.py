@@ -28,10 +28,11 @@ class HistoryStore(Protocol):
     def swap_history(
         self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
     ) -> bool:
-        """Compare and swap: write `version`, delete the ranges and then write the rows, atomically. Return whether it did.
+        """Compare and swap: write the row `version`, delete the ranges and then write the rows in `put`, atomically.
 
-        Nothing changes unless the row at the series and position of `version` has the data `expected`, or is missing if that is
-        `None`. Of concurrent calls that expect the same data, one succeeds. No two rows have the same series and position.
+        Returns whether the swap happened. It happens only if the stored row at the series and position of `version` has the
+        data `expected`. If `expected` is `None`, that row must be missing. Of concurrent calls that expect the same data, one
+        succeeds. No two rows have the same series and position.
         """
         ...
 

@@ -28,13 +28,13 @@ class JobQueue(Protocol):
     def insert(self, jobs: Iterable[NewJob], now: Micros | None = None) -> list[Inserted]:
         """Insert jobs atomically and notify idle workers. Durable on return.
 
-        Returns one result per job, in order. A job is skipped if an unfinished job, or an earlier job of the batch, has the
-        same task and unique key; its result has that job's id and `existed` set. Memory use is bounded: a long iterable is read
-        in chunks within one transaction.
+        Returns one result per job, in order. A job is skipped if an unfinished job, or an earlier job of this call, has the
+        same task and unique key. The result of a skipped job has the other job's id, and `existed` set. Memory use is bounded:
+        a long iterable is read in chunks within one transaction.
 
         An insert whose reply was lost may be sent again: a job that is stored with the same id, task, arguments, key and
-        context is left as it is and reported as new, even if it was edited, started or finished since. An id that belongs to a
-        job that differs in one of these raises `StoreError`.
+        context is left as it is and reported as new, even if it was edited, started or finished since. If the stored job with
+        that id differs in one of these fields, the insert raises `StoreError`.
         """
         ...
 
@@ -51,7 +51,7 @@ class JobQueue(Protocol):
 
         Each job's claim number is incremented, and it becomes `running` under the worker's lease. Rows locked by another claim
         are skipped, not waited for. An unknown worker (never registered, or removed after its lease expired) gets no jobs.
-        Scheduled jobs are ignored: see `promote`. A unique key with `key_waiting` is permanently removed from the job.
+        Scheduled jobs are ignored: see `promote`. A job with `key_waiting` permanently loses its unique key when it is claimed.
         """
         ...
 
@@ -61,22 +61,24 @@ class JobQueue(Protocol):
         """Record the outcomes of these attempts and claim for `ask`, in one round trip and one transaction. Durable on return.
 
         Each job releases its limit permits, and a job held by the limit is queued in its place. The partitions in a
-        completion's `closes` start a cooldown. Both also apply when a job ends through `lost`, `leave` or `reconcile`.
+        completion's `closes` start a cooldown. Both rules also apply when a job ends through `lost`, `leave` or `reconcile`.
 
         Writes are fenced by worker, job id and claim number. An attempt that was taken over changes nothing and is not in
         `counted`. An outcome that arrives after the lease expired is accepted if the job has not been rescued yet.
 
-        A wait of zero queues the job immediately, and a longer wait schedules it. If its cancellation was requested, the job is
-        cancelled and kept instead.
+        If an outcome runs the job again, a wait of zero queues the job immediately, and a longer wait schedules it. If the
+        job's cancellation was requested, the job is cancelled and kept instead.
         """
         ...
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
         """Record the outcomes of attempts that used transactional completion. Durable on return.
 
-        Never waits for the tasks' transactions. If a transaction rolled back, the outcome is written as in `finish`. If it
-        committed, the job stays succeeded and its limit permits are released; the same applies if the job was manually retried
-        since. Fenced like `finish`: an attempt that was taken over, or whose job was deleted, is in no set of the result.
+        Never waits for the tasks' transactions. If a transaction rolled back, the outcome is written as in `finish`. If the
+        transaction committed, the job stays succeeded and its limit permits are released. A committed attempt is treated the
+        same way if its job was manually retried since.
+
+        Fenced like `finish`: an attempt that was taken over, or whose job was deleted, is in none of the sets of `Settled`.
         """
         ...
 

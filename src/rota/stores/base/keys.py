@@ -16,10 +16,12 @@ class KeyStore(Protocol):
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
         """Return those of these lasting keys that are stored, expired or not. A store with this method follows these rules.
 
-        - Adding a job with `key_for` stores its key atomically. A job that is skipped for an unfinished one stores no live key.
-        - Until the key expires, a job with `key_for` gets its job's id, with `existed` unless that is its own. Its parents are
-          not checked. A job without `key_for` ignores the key.
-        - No change of a job changes the key. `prune` deletes expired keys.
+        - Adding a job with `key_for` stores its lasting key atomically. A job that is skipped, because an unfinished job has
+          its unique key, stores no unexpired key.
+        - Until the lasting key expires, inserting a job with that key and `key_for` returns the id of the job that stored the
+          key. The result has `existed` set, unless the new job has that same id. The new job's parents are not checked.
+        - A job without `key_for` ignores the lasting key.
+        - No change to a job changes its lasting key. `prune` deletes expired keys.
         - Storing a schedule whose job has `key_for` shuts out older workers (`require`).
         """
         ...
@@ -37,20 +39,21 @@ class KeyOperations(KeyStore, Protocol):
     """Debounce, lasting keys and the keys of requests."""
 
     def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
-        """Insert a job as if it had `replace` set. `insert` and `fire` do the same for the jobs that have it.
+        """Insert a job as if it had `replace` set. `insert` and `fire` do the same for the jobs that have `replace`.
 
-        A waiting job with the key keeps its id and creation time, takes everything else from `job`, and gets all its attempts
-        back. A running job gives up the key, and `job` is added.
+        If a waiting job has the key, that job keeps its id and creation time, takes everything else from `job`, and gets all
+        its attempts back. If a running job has the key, that job gives up the key, and `job` is added.
 
-        A store that keeps `JobRow.debounce_key` also runs the newest arguments last:
+        A store that keeps `JobRow.debounce_key` also makes sure that the newest arguments run last:
 
-        - An added job waits until the unfinished job with its debounce key has finished.
-        - If that job waits to run again and has no steps, signals or items, it is superseded, by `promote` at the latest: it
-          is cancelled with `superseded_by`, and its followers wait for the added job.
-        - The end of a job makes the earlier failed and cancelled jobs of its debounce key `outdated`.
+        - An added job waits until the earlier unfinished job with the same debounce key has finished.
+        - If the earlier job waits to run again and has no steps, signals or items, the added job supersedes it, at the latest
+          in `promote`. The earlier job is then cancelled with `superseded_by`, and its followers wait for the added job.
+        - When a job finishes, the earlier failed and cancelled jobs with the same debounce key become `outdated`.
         - A retry is refused for an outdated job, and while another job of the debounce key is unfinished.
-        - A retried follower that a failed or cancelled job would cancel again waits for the newest job of that debounce key.
-        - `find` matches the debounce key, and `Claimed` has it.
+        - Suppose that a follower is retried, and a failed or cancelled parent would cancel it again. If that parent has a
+          debounce key, the follower waits for the newest job with that key instead.
+        - `find` matches the debounce key, and `Claimed` includes that key.
         """
         ...
 
@@ -59,17 +62,19 @@ class KeyOperations(KeyStore, Protocol):
         ...
 
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
-        """Return those of these unique keys that a stored job has, finished or not. It may include keys of other tasks.
+        """Return those of these unique keys that a stored job has, finished or not. The result may include keys of other tasks.
 
         A store with this method follows these rules for jobs with a `request`.
 
-        - The insert stores the request's key atomically, under `NO_TASK`, with the id that each call got.
-        - While that key is stored, no job of the request is added or replaces another. Each gets the id at its position,
-          or else the last, with `existed` unless that is its own.
-        - `prune` extends an expired key of a request while one of its jobs is stored.
+        - The insert atomically stores the request's key, as a lasting key under the task `NO_TASK`. The key lists the job id
+          that each call of the request got.
+        - While that key is stored, no job of the request is added, and none replaces another job. The result of each job has
+          the id at the job's position in the list, or the last id if the list is shorter. The result has `existed` set, unless
+          the job itself has that id.
+        - `prune` extends an expired key of a request while one of the request's jobs is stored.
         """
         ...
 
     def scheduled_at(self, due: Micros, limit: int) -> list[str]:
-        """Return the ids of up to `limit` scheduled jobs with exactly this due time. The cost ignores all other jobs."""
+        """Return the ids of up to `limit` scheduled jobs with exactly this due time. Other jobs do not add to the cost."""
         ...

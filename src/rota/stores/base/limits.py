@@ -21,7 +21,7 @@ class LimitStore(Protocol):
 
         First requeues the held jobs, of all queues, whose limits have capacity again because time passed or a size changed.
         Every read and decision about a partition happens under a lock on that partition, and the clock is read after the lock
-        is acquired. Jobs under a limit beyond `ask.slots` stay queued.
+        is acquired. At most `ask.slots` jobs under a limit are claimed, and the other jobs under a limit stay queued.
 
         Examines a bounded number of jobs, in several atomic steps. After an error some jobs may have been claimed: use
         `reconcile`. A partition with held jobs is examined at least once a minute.
@@ -31,8 +31,9 @@ class LimitStore(Protocol):
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         """Backfill these permits for attempts that are still running, even if the partitions are full. Idempotent.
 
-        A permit counts until its attempt ends. The worker does not list it in `Completion.places`. Even so, a claim must admit
-        the partition's held jobs within 50 ms, prompted by `AdmissionResult.next_in` or by a notification.
+        A permit counts until its attempt ends. The worker does not list a backfilled permit in `Completion.places`. Even so, a
+        claim must admit the partition's held jobs within 50 ms of the attempt's end. The store prompts that claim with
+        `AdmissionResult.next_in` or with a notification.
         """
         ...
 
@@ -64,7 +65,7 @@ class Limits(Protocol):
         ...
 
     def costs(self, job: str, task: str, args: str) -> Mapping[str, int] | None:
-        """Return a job's costs by limit name, or `None` if they are invalid and it needs no partition.
+        """Return a job's costs by limit name, or `None` if the costs are invalid, in which case the job needs no partition.
 
         Called only if a rate has costs.
         """
@@ -82,10 +83,11 @@ class LimitOperations(Protocol):
     def reserve_starts(
         self, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None = None, costs: Costs | None = None
     ) -> Reserved:
-        """Reserve new start times, in order, for claimed jobs that missed theirs. `jobs` has each one's rate partitions.
+        """Reserve new start times, in order, for claimed jobs that missed their reserved start times.
 
-        A job gets none if it could not start within `rota.rules.limits.admission.RETRY_HORIZON`. A store that has this method
-        also honours `ClaimRequest.starts`. `costs` is passed only to a store that has `backlogs`.
+        `jobs` has the rate partitions of each job, by job id. A job gets no start time if it could not start within
+        `rota.rules.limits.admission.RETRY_HORIZON`. A store that has this method also honours `ClaimRequest.starts`. `costs` is
+        passed only to a store that has `backlogs`.
         """
         ...
 
@@ -99,15 +101,16 @@ class LimitOperations(Protocol):
         ...
 
     def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
-        """Set or clear the sizes of keys, each named once. Their held jobs are examined again.
+        """Set or clear the sizes of single keys. Each key is named once. The held jobs of these keys are examined again.
 
-        A size applies to the partitions that `rota.rules.limits.key_text.spellings` names, wherever that of their limit
-        would, from the next claim on. Nothing prunes it. The first one shuts out older workers.
+        A key's size applies to the partitions that `rota.rules.limits.key_text.spellings` names. From the next claim on, it is
+        used wherever the size of the limit would be used. Key sizes are never pruned. Storing the first key size shuts out
+        older workers.
         """
         ...
 
     def find_key_sizes(self, partitions: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Size]:
-        """Return the own sizes of those of these partitions that have one."""
+        """Return the key size of each of these partitions that has one. A partition is given as (limit name, key)."""
         ...
 
     def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
@@ -125,8 +128,10 @@ class LimitOperations(Protocol):
     def backlogs(self, queue: str, limit: int) -> list[Backlog]:
         """Return the `limit` fairness keys that have the most queued and held jobs in this queue, most first.
 
-        A store that has this method also keeps `NewJob.fair`, whose first use raises the gate `FAIR_SHARE`, and honours
-        `ClaimRequest.rotation`: both when it claims and when a partition releases held jobs. It honours the burst and
-        costs of a rate, and `Completion.charges`.
+        A store that has this method also does the following:
+
+        - It keeps `NewJob.fair`, whose first use raises the gate `FAIR_SHARE`.
+        - It honours `ClaimRequest.rotation`, both in a claim and when a partition releases held jobs.
+        - It honours the burst and costs of a rate, and `Completion.charges`.
         """
         ...

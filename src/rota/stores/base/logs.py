@@ -12,10 +12,11 @@ class LogOperations(Protocol):
     """The logs of jobs."""
 
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
-        """Add or replace the logs of runs. Empty data deletes one. Like a claim, this need not survive a crash of the store.
+        """Add or replace the logs of runs. A row with empty data deletes its log.
 
-        A log is ignored if its job has a later claim, or if another worker runs or has finished the job. A job keeps its last
-        `MAX_RUNS` logs. They are deleted and pruned with it, and `dump` and `load` transfer `ExportedJob.logs`.
+        Like a claim, this write need not survive a crash of the store. A log is ignored if its job has a later claim, or if
+        another worker runs or has finished the job. A job keeps its last `MAX_RUNS` logs. The logs are deleted and pruned with
+        their job, and `dump` and `load` transfer `ExportedJob.logs`.
         """
         ...
 
@@ -24,7 +25,7 @@ class LogOperations(Protocol):
         ...
 
     def sweep_logs(self, limit: int) -> int:
-        """Examine about `limit` logs, and delete those whose job an earlier release has deleted.
+        """Examine about `limit` logs, and delete those whose job was deleted by an earlier release of Rota.
 
         Returns the number of such jobs. The next call continues where this one stopped.
         """

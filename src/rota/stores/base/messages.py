@@ -17,32 +17,36 @@ from rota.stores.base.gates import Gate
 class SignalStore(WorkflowStore, Protocol):
     """The methods for signals and streams, which eager mode also implements. With them, a store follows these rules.
 
-    - A job that was snoozed with `listens` is queued early when a signal to it is committed, one of its children does not
-      succeed, or the last child of a step finishes. If that happens while it runs, it is queued as soon as it is snoozed so. A
-      caller's transaction may leave this to `promote`. No other waiting job is affected.
-    - A manual retry of a finished job drops its waits that have no signal, with their timeouts, unless the job had caught the
-      error and gone on. If that is the wait of a gather, the job does not wait for its children before it runs.
-    - A retry that drops a job's steps drops its signals and items too. The last item of a stream stays without its result.
-    - A job with `halt` that fails is always kept, and never pruned. It counts as unfinished for the later jobs of its sequence,
-      and a manual retry leaves it in its place. It then keeps the outcome of a parent that is behind another job in a sequence,
-      or waits for one that is.
-    - The first signal, item or job with `halt` shuts out older workers (`ExtendedStore.require`).
+    - A job that was snoozed with `listens` is woken, which means queued early, by any of three events: a signal to the job is
+      committed, one of its children does not succeed, or the last child of a step finishes. No other waiting job is affected.
+    - If such an event happens while the job runs, the job is queued as soon as it is snoozed with `listens`. If the event
+      happens in a caller's transaction, the store may leave it to `promote` to queue the job.
+    - A manual retry of a finished job drops the waits that got no signal, and their timeouts. A wait stays if the job had
+      caught its error and gone on. If a dropped wait belongs to a gather, the retried job does not wait for its children before
+      it runs.
+    - A retry that drops a job's steps drops the job's signals and stream items too. Only the last item of each stream stays,
+      without its result.
+    - A job with `halt` that fails is always kept, and never pruned. The later jobs of its sequence treat this halted job as
+      unfinished.
+    - A manual retry leaves a halted job in its place in the sequence. The retried job does not wait again for a parent that is
+      behind another job in a sequence, or for a parent that waits for such a job. The link to that parent keeps its outcome.
+    - Storing the first signal, stream item or job with `halt` shuts out older workers (`ExtendedStore.require`).
     """
 
     def require(self, gate: Gate) -> None: ...
 
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
-        """Store link 1 of this name and wake the job, unless that link exists. Return whether it did. Durable on return.
+        """Store a signal as link 1 of this name and wake the job, unless that link exists. Durable on return.
 
-        Raises `JobNotFound`, or `MoveRefused` if the job has finished.
+        Returns whether the signal was stored. Raises `JobNotFound`, or `MoveRefused` if the job has finished.
         """
         ...
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
-        """Store those of these links without parents that do not exist, atomically, and wake the job's waiters.
+        """Store these links, which have no parents, atomically, and wake the job's waiters. Existing links are skipped.
 
-        Returns false, and changes nothing, unless the worker holds this claim of the job. Raises `Locked` after a brief wait
-        for a transaction that has stored one of them.
+        Returns false, and changes nothing, unless the worker holds this claim of the job. If an open transaction has stored one
+        of the links, raises `Locked` after a brief wait.
         """
         ...
 
@@ -57,7 +61,8 @@ class MessageOperations(SignalStore, Protocol):
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         """Like `signal`, but a failed or cancelled job stores the signal for its retry.
 
-        There it replaces a rejected signal, whose mark is deleted, or a timeout whose error was not caught.
+        In such a job, the new signal replaces a rejected signal, whose mark is deleted. The new signal also replaces a timeout
+        whose error was not caught.
         """
         ...
 
@@ -69,36 +74,45 @@ class MessageOperations(SignalStore, Protocol):
         ...
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
-        """Return the size of the signals that a job has not asked for, or `None` if it has any link of this stored name."""
+        """Return the size of the signals that a job has not asked for, or `None` if the job has a link of this stored name."""
         ...
 
     def post(self, message: Message, now: Micros | None = None) -> Posted:
         """Append a message to its inbox, record its id and wake the job like `signal`, atomically. Durable on return.
 
-        A known id is a duplicate even if the job has finished. Otherwise raises `MoveRefused` for such a job, or `JobNotFound`.
-        A retry that drops all steps also drops the job's messages. Every retry drops the ids of the messages that it drops.
+        A message whose id is already recorded is a duplicate, even if the job has finished. Any other message raises
+        `MoveRefused` if the job has finished, and `JobNotFound` if the job does not exist.
+
+        A retry that drops all steps also drops the job's messages. Whenever a retry drops a message, it drops the message's id
+        too.
         """
         ...
 
     def post_to_key(self, envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None = None) -> Delivery:
-        """Insert the envelope's job unless its key is held, and `post` to the holder, atomically. Raises the gate `ENVELOPES`.
+        """`post` a message to the job that has the envelope's key. If no job has the key, first insert the envelope's job.
 
-        The message is a duplicate while its `id_key` lasts, which is for `id_for`, or if the holder has its id.
+        The operation is atomic, and raises the gate `ENVELOPES`. The message is a duplicate if its `id_key` is still stored, or
+        if the job that has the key has recorded the message's id. An `id_key` lasts for `id_for`.
 
-        If a job succeeds, or its run ends it and it is not kept, its unread messages of this kind are posted to the key again,
-        in order and ahead of later messages. That may take a `promote`.
+        A job may finish without having read all the messages that were posted to its key. Those messages are posted to the key
+        again if the job succeeded, or if its run ended the job and the job is not kept. They stay in order, and ahead of later
+        messages. The store may leave this to `promote`.
 
-        The message that started the job is not posted again, nor are the messages of a job that ends in any other way. They
-        stay with their job, and lose their ids when the job is deleted. A `promote` logs both cases.
+        Two kinds of unread message are not posted again: the message that started the job, and the messages of a job that ends
+        in any other way. These messages stay with their job, and lose their ids when the job is deleted. `promote` logs both
+        kinds.
         """
         ...
 
     def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
-        """Move the oldest message of an inbox, if any, to link 1 of `wait`, unless that exists. Otherwise like `append_links`.
+        """Move the oldest message of an inbox, if there is one, to link 1 of the name `wait`, unless that link exists.
 
-        A store with this method also applies `Snoozed.continuation`, atomically with that outcome, unless the job is being
-        cancelled. The job then has no version, progress or earlier attempts. It keeps its inboxes, the ids of its messages, the
-        signals for which no wait has begun, and the links to its parents. Its unfinished children go on.
+        In other respects this is like `append_links`.
+
+        A store with this method also applies `Snoozed.continuation`, atomically with the snooze, unless the job is being
+        cancelled. The continued job has no version, progress or earlier attempts. It keeps its inboxes, the ids of its
+        messages, the signals for which no wait has begun, and the links to its parents. Its unfinished children are not
+        cancelled.
         """
         ...
 
@@ -107,7 +121,7 @@ class MessageOperations(SignalStore, Protocol):
         ...
 
     def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
-        """Return the first link after link 0 of each of these names that has one, in any order, as of one moment.
+        """For each of these names, return the first link after link 0, if any. The links are one snapshot, in any order.
 
         A store with this method gives each signal and message a `Link.arrival`, which stays when the link gets another name.
         """

@@ -14,7 +14,7 @@ class RetentionOperations(Protocol):
     """Pruning by the retention of single tasks."""
 
     def retentions(self) -> dict[str, dict[State, Micros]]:
-        """Return the `TaskRow.retention` of each task that has one. Declaring the first shuts out older workers.
+        """Return the `TaskRow.retention` of each task that has one. Declaring the first retention shuts out older workers.
 
         A store with this method also keeps `WorkerRow.retentions` and `WorkerRow.app_retention`.
         """
@@ -32,13 +32,14 @@ class RetentionOperations(Protocol):
     ) -> tuple[int, Micros]:
         """Delete up to `limit` of the jobs that a rule selects and that finished from `since` on, as `prune` would.
 
-        Returns their number, and a time before which no such job is left. It works in short steps, however many other jobs
-        lie between them, and returns early if it is `out_of_time` after one.
+        Returns the number of these jobs, and a finish time before which no selected job is left. The method works in short
+        steps, however many other jobs lie between the selected ones. It returns early if `out_of_time` returns true after a
+        step.
         """
         ...
 
     def prune_positions(self) -> dict[str, PrunePosition]:
-        """Return what was last saved. Losing it costs only time."""
+        """Return what `save_prune_positions` last saved. A store may lose the positions: pruning then only takes longer."""
         ...
 
     def save_prune_positions(self, positions: Mapping[str, PrunePosition]) -> None: ...

@@ -37,9 +37,10 @@ class ScheduleOperations(Protocol):
     """The schedules that are saved at run time."""
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
-        """Atomically replace the records under a task and name with what `change` returns, and return whether they differ.
+        """Atomically replace the records under a task and name with the records that `change` returns.
 
-        Durable on return, and wakes idle workers. An error of `change` changes nothing.
+        Returns whether the new records differ from the old ones. Durable on return, and wakes idle workers. If `change` raises,
+        nothing is changed.
         """
         ...
 
@@ -52,14 +53,14 @@ class ScheduleOperations(Protocol):
         ...
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
-        """Return up to `limit` stored schedules that are due, after the first `skip`. The cost ignores those that are not."""
+        """Return up to `limit` stored schedules that are due, after the first `skip`. Other schedules add no cost."""
         ...
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
         """Advance each stored schedule that still has the revision of `before`, atomically with the insert of its job.
 
-        Returns those that advanced, each with the result of its insert. One that another transaction has locked is left out.
-        Raises `Locked`, and changes nothing, if a transaction holds the unique key of a job.
+        Returns the schedules that advanced, each with the result of its insert. A schedule that another transaction has locked
+        is left out. Raises `Locked`, and changes nothing, if a transaction holds the unique key of a job.
         """
         ...
 

@@ -55,13 +55,16 @@ class SearchOperations(Protocol):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        """Like `scan`, in either direction from `start`. With `attempted`, a waiting job or its step has used an attempt."""
+        """Like `scan`, in either direction from `start`.
+
+        With `attempted`, a waiting job is selected only if the job or one of its steps has used an attempt.
+        """
         ...
 
     def scan_text(
         self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[ScanStep]:
-        """Like `scan_from`, but leave out most jobs that fail `text`, and none that passes it."""
+        """Like `scan_from`, but leave out most jobs that do not match `text`. A job that matches is never left out."""
         ...
 
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
@@ -69,7 +72,7 @@ class SearchOperations(Protocol):
         ...
 
     def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
-        """Like `scan`, for scheduled jobs in ascending order of due time and id. Each id comes after its due time."""
+        """Like `scan`, for scheduled jobs in ascending order of due time and id. Yields (due time, id, whether it matches)."""
         ...
 
     def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
@@ -89,21 +92,25 @@ class SearchOperations(Protocol):
 
         A job that was snoozed with a `failure` counts too.
 
-        Reads no finished job. A store without an index for them may examine only the `limit` scheduled jobs that are due first,
-        and as many that are due already. If that leaves out any, it returns a `Partial`.
+        Reads no finished job. A store without an index of retrying jobs may examine only two sets of jobs: the `limit`
+        scheduled jobs that are due first, and up to `limit` jobs that are due already. If this leaves any job unexamined, the
+        store returns a `Partial`.
         """
         ...
 
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
-        """Return up to `each` of the `failures`, or of the `retrying` jobs, of each task, however many others are newer."""
+        """For each task, return up to `each` jobs as `failures` would, or with `retrying` as the method `retrying` would.
+
+        The newer jobs of other tasks do not crowd them out.
+        """
         ...
 
     def preview_reader(self) -> Reader:
-        """Return reads that may drop the end of arguments, contexts and results, but keep more than `PREVIEW_LENGTH` of it."""
+        """Return a reader that may truncate arguments, contexts and results, to more than `PREVIEW_LENGTH` characters."""
         ...
 
     def job_detail(self, id: str) -> JobRow | None:
-        """Return a job, or `None`. Its arguments, context and result may lack their end, but keep more than `DETAIL_LENGTH`."""
+        """Return a job, or `None`. Arguments, context and result may be truncated, to more than `DETAIL_LENGTH` characters."""
         ...
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:

@@ -23,9 +23,12 @@ _PAGE = 500
 class JournalStore(SignalStore, Protocol):
     """Writes that succeed only if the links that the run has seen are unchanged. Eager mode also implements them.
 
-    A write returns `LOST` if the worker does not hold this claim. It returns `DIVERGED` if one of the `known` links is missing,
-    has another outcome, or has another result than a known one that is not `None`. In both cases it changes nothing. The check
-    is atomic with the write, and its cost does not depend on the job's other links.
+    A write returns `LOST` if the worker does not hold this claim. A write returns `DIVERGED` if one of the `known` links is
+    missing from the store, or is stored with another outcome or another result. The result is not compared if the known link's
+    result is `None`.
+
+    After `LOST` or `DIVERGED`, nothing has changed. The check is atomic with the write, and its cost does not depend on the
+    job's other links.
     """
 
     def append_step(
@@ -59,18 +62,21 @@ class StepOperations(JournalStore, Protocol):
     With `retry_from` and `keep_signal`, a store follows these rules.
 
     - A manual retry of a finished job drops each signal that has the mark `REJECTED`, with its wait and the mark.
-    - A start with `at_most_once` marks the gather that enqueued the job (`AT_MOST_ONCE`), and each gather above that one
-      (`LEADS_TO_ONCE`), before it returns. A retry repeats no child of the first, and no child of either becomes `MISSING`.
+    - Before `record_starts` returns, a start with `at_most_once` marks the gather that enqueued the job as `AT_MOST_ONCE`. It
+      also marks each ancestor of that gather as `LEADS_TO_ONCE`.
+    - A retry repeats no child of a gather that is marked `AT_MOST_ONCE`.
+    - The children of a gather with either mark never become `MISSING`.
     """
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
-        """Take the locks for saving steps in the caller's transaction. Only SQL stores have it, so ask `implements` first."""
+        """Take the locks for saving steps in the caller's transaction. Only SQL stores have this, so ask `implements` first."""
         ...
 
     def shield_jobs(self, worker: str, claims: Mapping[str, int], *, shielded: bool, has_steps: bool) -> None:
-        """Begin or stop postponing writes to these running jobs, given their claims by id. Only Postgres has it.
+        """Begin or stop postponing writes to these running jobs. `claims` has their claim numbers by job id.
 
-        A shielded job stores no progress, and can still be cancelled or rescued. `has_steps` includes `prepare_steps`.
+        Only Postgres has this method. A shielded job stores no progress, and can still be cancelled or rescued. With
+        `has_steps`, the call also does what `prepare_steps` does.
         """
         ...
 
@@ -83,9 +89,11 @@ class StepOperations(JournalStore, Protocol):
 
         Returns `None`, and changes nothing, unless the worker holds this claim. A store with this method follows these rules.
 
-        - Claims and rows report the version, also of a finished job, and `dump` and `load` transfer it.
-        - A debounced call clears it. So does a retry that drops steps, if the job has none afterwards. Other retries keep it.
-        - `links` with the name `VERSION_LINK` returns it as a `version_link`, which may be among the `known` links of a write.
+        - Claims and rows report the version, also of a finished job, and `dump` and `load` transfer the version.
+        - A debounced call clears the version. A retry that drops steps also clears the version, if the job has no steps left.
+          Other retries keep the version.
+        - `links` with the name `VERSION_LINK` returns the version as a `version_link`, which may be among the `known` links of
+          a write.
         - `workers` reports `WorkerRow.task_versions` and `WorkerRow.fault`.
         - The first version shuts out older workers (`require`).
         """
@@ -100,17 +108,20 @@ class StepOperations(JournalStore, Protocol):
         ...
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
-        """Retry a job like `change`. If it is retried, it atomically forgets `restart`, and keeps its other steps in any state.
+        """Retry a job like `change`, and atomically drop what `restart` lists. The job keeps its other steps in any state.
 
-        The unfinished children of the deleted links are cancelled. Returns `None`, and changes nothing, if the job exists and
-        no longer has `restart.claim`.
+        Nothing is dropped unless the job is retried. The unfinished children of the deleted links are cancelled. Returns
+        `None`, and changes nothing, if the job exists and its claim number is no longer `restart.claim`.
         """
         ...
 
     def retry_keeping_signals(
         self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()
     ) -> Changed | None:
-        """Like `retry_from`, and atomically keep `restart.signals`, but no timeouts. Of two for one name, the first stays."""
+        """Like `retry_from`, and atomically keep the signals in `restart.signals`. Timeouts are not kept.
+
+        If two signals would be stored under one name, the first signal stays.
+        """
         ...
 
 
@@ -120,7 +131,10 @@ def has_links(read: ReadLinks, known: Sequence[Link]) -> bool:
 
 
 def pages(known: Sequence[Link]) -> Iterator[tuple[Query, list[Link]]]:
-    """Yield the links in groups, each with the query that reads it."""
+    """Yield the links in groups, each with the query that reads the group.
+
+    The links of a group have the same name, and their numbers lie in one block of `_PAGE` numbers.
+    """
     ordered = sorted(known, key=attrgetter("name", "n"))
     for (job, name, _), group in groupby(ordered, lambda link: (link.job, link.name, link.n // _PAGE)):
         page = list(group)

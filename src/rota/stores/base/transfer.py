@@ -16,12 +16,17 @@ class TransferStore(Protocol):
         """Set the transfer lock. Until `unseal`, every write raises `StoreSealed` with the message `seal.words`.
 
         Jobs, workers, tasks, limits, queues and schedules become read-only, also for older processes and for callers' own
-        connections. Writes in progress have ended when this returns; otherwise it raises `StoreUnavailable`, naming what is
-        still running. If the lock is `done`, `StoreSealed` has `for_good` set, so that workers do not wait.
+        connections. Writes in progress have ended when this returns. If they do not end, the call raises `StoreUnavailable`,
+        naming what is still running. If the lock is `done`, `StoreSealed` has `for_good` set, so that workers do not wait.
 
-        A lock with the same id replaces the current one if it comes from the same run or a later one, until the lock is `done`.
-        Only the latest run may set `done`. If the store is not locked, a lock that is `done` or that takes over is refused,
-        because the transfer was abandoned. A refused lock raises `StoreError` and changes nothing.
+        A transfer may be run several times, and all its runs use the same lock id.
+
+        - A lock with the same id replaces the current lock if it comes from the same run or a later run, until the current lock
+          is `done`.
+        - Only the latest run may set `done`.
+        - If the store is not locked, a lock with `done` or `takes_over` is refused, because the transfer was abandoned.
+
+        A refused lock raises `StoreError` and changes nothing.
         """
         ...
 
@@ -36,8 +41,8 @@ class TransferStore(Protocol):
     def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
         """Export up to `limit` jobs with their related data, in id order. With `after`, export only jobs with a larger id.
 
-        Returns fewer jobs if they are large, to bound memory use, but an empty list only at the end. A job's data is a
-        consistent snapshot only while the store is locked.
+        Returns fewer jobs if they are large, to bound memory use. The list is empty only when no jobs are left. A job's data is
+        a consistent snapshot only while the store is locked.
         """
         ...
 
@@ -47,8 +52,8 @@ class TransferStore(Protocol):
         Raises `StoreError` unless the store has the transfer lock with the id `seal`, and if another unfinished job has the
         unique key of an imported one. A job whose id exists is skipped, so a call whose reply was lost can be repeated.
 
-        A running job's worker need not be registered: once it is registered with an expired lease, `lost` rescues the job. Held
-        jobs stay held, and the next claim examines them. Notifies no workers.
+        A running job's worker need not be registered. Once that worker is registered with an expired lease, `lost` rescues the
+        job. Held jobs stay held, and the next claim examines them. Notifies no workers.
         """
         ...
 

@@ -10,7 +10,11 @@ from rota._utils.threads import interruptible_sleep
 
 
 class Waiter:
-    """Used as a context manager. Without arguments, it is never woken, so its caller polls."""
+    """Lets one caller sleep until its job may have finished. Use it as a context manager.
+
+    `is_watched` returns whether the caller can rely on being woken. While it returns false, every sleep reports that the job
+    may have finished, so the caller polls. A waiter that is created without arguments is never watched.
+    """
 
     def __init__(self, is_watched: Callable[[], bool] = lambda: False, on_exit: Callable[[], object] = lambda: None) -> None:
         self._is_watched = is_watched

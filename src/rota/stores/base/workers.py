@@ -55,13 +55,13 @@ class WorkerRegistry(Protocol):
     def lost(self, limit: int, now: Micros | None = None) -> Reaped:
         """Rescue up to `limit` jobs of workers whose lease has expired, and remove those workers once they have no jobs.
 
-        A lease expires at `lease_until`, not after it. The attempt counts. A job with attempts left is requeued immediately;
-        any other fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose cancellation was requested
-        is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is zero while more jobs remain.
-        `ExtendedStore` has the rules for recorded starts.
+        A lease expires at `lease_until`, not after it. The lost attempt counts. A job with attempts left is requeued
+        immediately. Any other job fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose
+        cancellation was requested is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is
+        zero while more jobs remain. `ExtendedStore` has the rules for recorded starts.
 
-        A store that counts `Claimed.spared` gives the attempt back as `rota.rules.retry.crashes.may_be_spared` says. It exceeds
-        `limit` rather than leave such a job as its worker's only one.
+        A store that counts `Claimed.spared` gives a job its attempt back if `rota.rules.retry.crashes.may_be_spared` allows it
+        and the worker has other jobs. Such a store exceeds `limit` rather than leave that job behind as its worker's only job.
         """
         ...
 
@@ -76,7 +76,7 @@ class WorkerRegistry(Protocol):
 
 @runtime_checkable
 class HeldQueues(Protocol):
-    """Optional. Without it, a worker discovers a queue that no task declares only while the queue has queued jobs."""
+    """Optional. Without this role, a worker discovers a queue that no task declares only while the queue has queued jobs."""
 
     def waiting_queues(self) -> tuple[list[str], list[str]]:
         """Return the queues that have queued jobs and those that have held jobs, in one round trip.
@@ -93,13 +93,14 @@ class SelectiveWakeups(Protocol):
     def rest_until_needed(self, worker: str, poll: Micros) -> None:
         """Like `rest(worker, True)`, for a worker that skips no task and calls `promote` at least once per `poll`.
 
-        The store may leave timers to other idle workers. This store's `promote` then reports only jobs that are already due.
-        It also wakes one worker fewer, because this one claims afterwards.
+        The store may then leave the timers of scheduled jobs to other idle workers. On this store object, `promote` then
+        reports only jobs that are already due. `promote` also wakes one worker fewer, because the calling worker claims
+        afterwards.
         """
         ...
 
     def promote_for_others(self, limit: int, now: Micros | None = None) -> Promoted:
-        """Like `promote`, but wake a worker for every job: this one will not claim unless it is woken too."""
+        """Like `promote`, but wake a worker for every job: the calling worker will not claim unless it is woken too."""
         ...
 
 
@@ -108,12 +109,16 @@ class WorkerOperations(Protocol):
 
     With `record_starts`, a store follows these rules.
 
-    - `lost` releases a job on its last attempt if its worker has `records_starts` and this claim has no recorded start. The
-      attempt does not count, and the job is not returned, though it counts toward the limit of the call.
-    - A start with `at_most_once` stays in force until the job finishes, or `finish` records `Again`, `Snoozed` or a `Released`
-      that has `withdraws_start`. Meanwhile `lost`, `leave` and `reconcile` fail the job instead of requeuing it, with the
-      attempt outcome `lost` and a reason that begins with "interrupted: ". A requested cancellation still comes first.
-    - `lost`, `leave` and `reconcile` clear the expiry time of a job that they requeue if this claim has a recorded start.
+    - If a worker has `records_starts`, a job whose current claim has no recorded start has not begun. If such a job is on its
+      last attempt, `lost` releases the job, and the attempt does not count. The job is not in the result of `lost`, though it
+      counts toward `limit`.
+    - A start with `at_most_once` stays in force until the job finishes, or until `finish` records `Again`, `Snoozed` or a
+      `Released` that has `withdraws_start`.
+    - While such a start is in force, `lost`, `leave` and `reconcile` fail the job instead of requeuing it. The attempt's
+      outcome is `lost`, and the reason begins with "interrupted: ". A job whose cancellation was requested is still cancelled
+      instead.
+    - When `lost`, `leave` or `reconcile` requeues a job whose current claim has a recorded start, the job loses its expiry
+      time.
     - `workers` reports `records_starts`, and `dump` and `load` transfer `ExportedJob.start`.
     - The first start with `at_most_once` shuts out older workers (`require`).
     """
@@ -128,8 +133,9 @@ class WorkerOperations(Protocol):
     def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
         """Store a `WorkerRequest` for those of these workers that have `takes_requests`, and return their ids.
 
-        Durable on return. It replaces the last request, except that only a stop follows a stop. `beat` and `workers` report
-        it. A store with this method keeps `takes_requests` and `quiet` of the row that joins.
+        Durable on return. The request replaces the worker's last request, except that only another stop replaces a stop. `beat`
+        and `workers` report the request. A store with this method also keeps `takes_requests` and `quiet` of the `WorkerRow`
+        that is passed to `join`.
         """
         ...
 
@@ -140,7 +146,7 @@ class WorkerOperations(Protocol):
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
         """Record that these jobs start now, and return a result for each, in order. Repeating a start changes nothing.
 
-        A start with `at_most_once` is durable on return, and so is its claim. Any other survives the death of the worker, but
-        like a claim it need not survive a crash of the store.
+        A start with `at_most_once` is durable on return, and so is the job's claim. Any other start survives the death of the
+        worker, but like a claim it need not survive a crash of the store.
         """
         ...

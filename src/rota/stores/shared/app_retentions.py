@@ -1,6 +1,6 @@
 """Stores the retention of each task's app, which outlasts the app's workers.
 
-It is kept apart from a task's own retention, which also overrides the periods of an explicit purge.
+An app's retention is kept apart from a task's own retention, because a task's own also overrides an explicit purge's periods.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def _table(store: Store) -> SeriesTable | None:
 
 
 def _encode(retentions: ByTask) -> SeriesRow:
-    """Write each retention once, with its tasks: an app may have hundreds."""
+    """Return one row with a list of (retention, tasks). Tasks are grouped by retention, because an app may have hundreds."""
     groups: dict[tuple[tuple[State, Micros], ...], list[str]] = {}
     for task, retention in retentions.items():
         groups.setdefault(tuple(sorted(retention.items())), []).append(task)

@@ -16,7 +16,7 @@ MAX_RECHECKS = 3
 CANDIDATE_BATCH = 200
 """Candidates examined together if the first batch did not fill the slots."""
 REQUEUE_FACTOR = 8
-"""Factor by which a partition requeues more jobs next time, if those it requeued were blocked by other partitions."""
+"""A partition requeues this many times more jobs next time, if other partitions blocked the jobs that it requeued."""
 
 
 BASIC_FIELDS = ("id", "task", "queue", "args", "priority", "run_at", "delay", "max_attempts")
@@ -29,7 +29,9 @@ MAX_CHARACTERS = 8 * 1024 * 1024
 
 
 def first_batch(slots: int, starts: int, held_per_job: int) -> int:
-    """Return how many candidates a claim examines first. Each costs a lock and a call of its key functions.
+    """Return how many candidates a claim examines first. Each candidate costs a lock and a call of its key functions.
+
+    The arguments are the fields of `ClaimRequest`. The claim expects to hold `held_per_job` jobs for each job that it takes.
 
     >>> first_batch(5, starts=0, held_per_job=0), first_batch(5, starts=0, held_per_job=9)
     (5, 50)
@@ -78,9 +80,10 @@ def peek(jobs: Iterable[NewJob]) -> tuple[NewJob | None, Iterable[NewJob]]:
 
 
 def has_only(*fields: str) -> Callable[[NewJob], bool]:
-    """Return a test for a fast path that stores these fields: whether all the others have their defaults.
+    """Return a test of whether a job can take a fast path that stores only these fields.
 
-    A new field of `NewJob` thereby takes the general path until a fast one lists it. So does the item of a batch.
+    A job passes if all its other fields have their defaults. A job that uses a new field of `NewJob` therefore takes the
+    general path until a fast path lists that field. The item of a batch never passes.
     """
     others = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in fields))
     defaults = others(NewJob("", "", "", ""))

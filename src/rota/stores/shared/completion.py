@@ -11,7 +11,8 @@ def has_succeeded(store: Store, worker: str, id: str, claim: int) -> bool:
     row = next(iter(store.get([id])), None)
     if not was_requeued(claim, row):
         return visible_state(worker, claim, row) is State.SUCCEEDED
-    # Only unsuccessful attempts have a record. A job that was deleted meanwhile has no records either.
+    # Only unsuccessful attempts have a record, so no record means success. But a job that was deleted meanwhile has no records
+    # either, so the job must still exist.
     return all(attempt.claim != claim for attempt in store.attempts(id)) and bool(store.get([id]))
 
 

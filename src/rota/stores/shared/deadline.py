@@ -124,9 +124,13 @@ class Deadline:
         return self.expired
 
     def _excuse(self, now: float) -> None:
-        """Keep waiting for a limited time. Lock waits are a common reason why no connection is left for a probe."""
+        """Keep waiting although the probe got no connection, for `_UNKNOWN_TIMEOUTS` timeouts in all. Warn once.
+
+        Lock waits are a common reason why no connection is left for a probe.
+        """
         alive_at = max(self._since, self._busy_at)
         limit = _UNKNOWN_TIMEOUTS * self.timeout
+        # One full timeout still follows the last excuse, so the excuses stop one timeout before the limit.
         if now - alive_at <= limit - self.timeout:
             self._excused_at = now
         if now - alive_at >= self.timeout and self._warned_at <= alive_at:

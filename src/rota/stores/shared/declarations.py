@@ -1,4 +1,4 @@
-"""The schedules that workers declare, for processes whose own code may be older than theirs."""
+"""Records the schedules that workers declare, for processes whose own code may be older than the workers' code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 
 _ROWS = 128
-"""The most declarations kept. A worker replaces an earlier one whose id has the same hash, so nothing needs pruning."""
+"""The most declarations kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""
 
 
 def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Micros) -> SeriesRow:

@@ -41,13 +41,13 @@ class ErrorTranslator(Generic[E]):
 
 
 def unrecognized(error: StoreError) -> StoreError:
-    """Mark an error as no known rejection, so that a starting worker tries again."""
+    """Mark an error as one that Rota does not recognize as a rejection, so that a starting worker tries again."""
     error._unrecognized = True
     return error
 
 
 def provider_limit(server: str, detail: str) -> StoreError | None:
-    """Return an outage if an unknown refusal speaks of a limit, a quota or throttling.
+    """Return `StoreUnavailable` if the server's unknown error `detail` mentions a limit, a quota or throttling.
 
     A limit on the size of one request is no outage: that request would be retried for ever.
     """

@@ -64,6 +64,7 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
     Returns false, having changed nothing, if another process did so at the same time.
     """
     _, rows = store.read_history([HistoryRange(series) for series in (VERSION, INDEX, PENDING, RESUMED)], now)
+    # `gains` has the amounts to add to the stored points, by resolution (`step`), scope and time.
     index, gains = roll_up(index_in(rows), batches_in(rows), depths, now)
     delete = [HistoryRange(PENDING, row.position, row.position) for row in rows if row.series == PENDING]
     if floor(last_rollup_in(rows), HOUR) != floor(now, HOUR):
@@ -75,7 +76,8 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
         for (step, scope, at), cell in gains.items()
         if at >= floor(now - RETENTION[step], step)
     }
-    # A rollup that changes these points between the two reads also changes the version, so the swap fails.
+    # `_added_to_stored` reads the store a second time. If another rollup has changed these points since the first read, it has
+    # also changed the version row, so the swap fails.
     put = [HistoryRow(INDEX, 0, json.encode(index).decode()), *_added_to_stored(store, points, now)]
     expected = next((row.data for row in rows if row.series == VERSION), None)
     version = HistoryRow(VERSION, 0, json.encode((now, new_id())).decode())

@@ -14,9 +14,9 @@ from rota.errors import StoreUnavailable
 
 
 class OpeningLock:
-    """Lets one thread at a time open a store. If the store is unavailable, the threads that waited fail with it.
+    """Lets one thread at a time open a store. If the store is unavailable, the waiting threads get the same error.
 
-    Otherwise each would wait for its own timeout, one after the other.
+    Otherwise each thread would wait for its own timeout, one after the other.
     """
 
     def __init__(self) -> None:
@@ -35,6 +35,8 @@ class OpeningLock:
             try:
                 yield
             except StoreUnavailable as error:
+                # Only a plain, temporary outage is shared: a new error built from the message would lose a subclass or
+                # `for_good`.
                 if type(error) is StoreUnavailable and not error.for_good:
                     self._failures += 1
                     self._reason = str(error)

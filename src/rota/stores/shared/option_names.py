@@ -28,12 +28,13 @@ def check_option_names(names: Collection[str], app_options: Iterable[str], task_
     from difflib import get_close_matches
     from importlib.metadata import entry_points
 
-    if entry_points(group="rota.stores"):  # their options are known only when one of them is opened
+    if entry_points(group="rota.stores"):  # a third-party store's options are known only when that store is opened
         return
     known = sorted(name for name in {*app_options, *STORE_OPTIONS} if not name.startswith("_") and name != "timeout")
     if hint := celery_hint("app", unknown):
         raise ConfigError(f"Rota() does not take these options ({', '.join(unknown)}). {hint}")
     name = unknown[0]
+    # Reduce a guess such as `default_time_limit` to the option that it probably means.
     plain = re.sub("^(default|job|task)s?_", "", name)
     plain = _SYNONYMS.get(plain, plain)
     near = get_close_matches(plain, [*known, *task_options], 1)

@@ -33,7 +33,7 @@ def seconds(name: str, value: object, least: float) -> float:
 
 
 def reply_seconds(reply_timeout: object, timeout: object) -> float:
-    """Return the option `reply_timeout`, or else `timeout`, its earlier name."""
+    """Return the option `reply_timeout`. If that has its default value, return `timeout`, the option's earlier name."""
     if reply_timeout == DEFAULT_TIMEOUT:
         return seconds("timeout", timeout, least=0.001)
     return seconds("reply_timeout", reply_timeout, least=0.001)

@@ -41,4 +41,5 @@ def ask(function: Callable[[], T], name: str) -> T:
     except Exception as error:  # noqa: BLE001  # the user's code may raise anything
         frame = traceback.extract_tb(error.__traceback__)[-1]
         failure = f"{type(error).__name__} at {frame.filename}:{frame.lineno}"
+    # Raised outside the `except` block, so that the original error is not attached as the context.
     raise StoreUnavailable(f"{name} raised {failure}: call it yourself to see the message, which may contain a secret")

@@ -13,7 +13,9 @@ from typing import Generic, TypeVar
 from rota.errors import StoreUnavailable
 
 K = TypeVar("K")
+"""The kind of a connection."""
 W = TypeVar("W")
+"""A connection."""
 
 _ACQUIRE_TIMEOUT = 30.0
 """Seconds that a thread waits for a connection to be released."""
@@ -72,7 +74,7 @@ class ConnectionPool(Generic[K, W]):
             return self._idle[found].pop(), found, self._generation
 
     def fallback(self) -> tuple[W, K] | None:
-        """Discard a connection that failed to open, and return an idle one of any kind; `None` if there is none."""
+        """Free the slot of a connection that failed to open, and return an idle connection of any kind instead, or `None`."""
         with self._lock:
             self._open -= 1
             for kind, idle in self._idle.items():

@@ -25,7 +25,7 @@ def prune(
 ) -> dict[State, int]:
     """Like `Store.prune`, but `own` has the retentions of single tasks, which override `ages`.
 
-    Stepping over the kept jobs can take long. Once `out_of_time` returns true, it saves its position and returns.
+    Stepping over the kept jobs can take long. Once `out_of_time` returns true, this function saves its position and returns.
     """
     shared, by_task = _split(ages, own)
     deleted = dict.fromkeys(ages, 0) | store.prune(shared, limit, now)
@@ -44,7 +44,7 @@ def prunable(store: Store, ages: Ages, now: Micros | None, own: Mapping[str, Ret
 
 
 def _split(ages: Ages, own: Mapping[str, Retention]) -> tuple[Ages, Ages]:
-    """Return the ages of the states that all tasks share, and of the states for which some task has its own retention."""
+    """Split `ages` in two: the states for which no task has its own retention, and the states for which some task has."""
     shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
     by_task = {state: ages[state] for state in ages.keys() - shared.keys()}
     return shared, by_task
@@ -60,7 +60,7 @@ def _apply(
     dry_run: bool,
     out_of_time: Callable[[], bool] | None = None,
 ) -> None:
-    """Apply the rules of these states until `counts` sum to `limit`. The rule that has waited longest goes first."""
+    """Apply the prune rules of these states, and add the numbers of jobs to `counts`, until `counts` sum to `limit`."""
     pruner = extended(store)
     current = store.vitals().now if now is None else now
     stored = pruner.prune_positions()
@@ -68,6 +68,8 @@ def _apply(
     positions = {name: each for name, each in stored.items() if 0 <= current - each.began < retention.SWEEP_INTERVAL}
     rules = retention.rules(ages, own)
     start = PrunePosition(0, current)
+    # The rule that has waited longest goes first. The sort key is when the jobs at the rule's position became old enough to
+    # prune.
     for name in sorted(rules, key=lambda name: positions.get(name, start).finished_at + rules[name].age):
         if (left := limit - sum(counts.values())) <= 0:
             break

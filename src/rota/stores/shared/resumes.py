@@ -1,4 +1,4 @@
-"""When each queue was last resumed. A job's wait time counts from then if it was due earlier."""
+"""Records when each queue was last resumed. The wait time of a job that was due before then counts from the resume."""
 
 from __future__ import annotations
 

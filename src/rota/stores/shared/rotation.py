@@ -8,6 +8,7 @@ from rota.model import Claimed, Rotation
 from rota.rules.limits.turns import turn_after
 
 _MAX_BANDS = 10_000
+"""The most pairs of queue and priority for which a rotation remembers the last fairness key."""
 
 
 def advance(rotation: Rotation | None, claimed: Sequence[Claimed]) -> None:

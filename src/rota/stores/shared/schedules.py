@@ -18,6 +18,7 @@ _decode = msgspec.json.Decoder(StoredSchedule).decode
 _members = msgspec.json.Decoder(dict[str, Any]).decode
 _FIELDS = frozenset(StoredSchedule.__struct_fields__)
 _PARTS = {"state": frozenset(ScheduleRow.__struct_fields__), "job": frozenset(NewJob.__struct_fields__)}
+"""The nested records of a stored schedule, each with the fields that this release knows."""
 
 
 def revised(schedule: StoredSchedule) -> StoredSchedule:
@@ -58,4 +59,5 @@ def _unknown(record: dict[str, Any]) -> str:
 
 @lru_cache(100)
 def _warn_once(start: str) -> None:
+    """Log a corrupt record, given the start of its text. The cache keeps the warning from being repeated."""
     log.warning("a stored schedule is corrupt and does not run; save or delete it: %s", start)

@@ -11,7 +11,7 @@ from rota.rules.history.series import STACK_REQUESTS, STACKS
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
 
 _ROWS = 256
-"""The most requests and replies that are kept. Each replaces an earlier one with the same hash, so nothing needs pruning."""
+"""The most requests, and replies, that are kept. A row replaces an earlier row with the same hash, so none is pruned."""
 
 
 class StackRequest(Struct, frozen=True):

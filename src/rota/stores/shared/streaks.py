@@ -31,7 +31,8 @@ def read_streaks(store: Store) -> dict[str, Streak]:
 def change_streaks(store: Store, change: Change, tasks: Collection[str] | None = None) -> None:
     """Apply a change to the streaks of these tasks, or of all, atomically. Raises `StoreError`.
 
-    Even an empty change makes a concurrent change start again, so that it repeats its other reads of the store too.
+    The write is a compare and swap on a version row. Even a change that alters no streak replaces the version. A concurrent
+    change then has to start again, and so also repeats any other reads of the store that it makes.
     """
     if (table := series_table(store)) is None:
         return
@@ -65,7 +66,11 @@ def dismiss_jobs(store: Store, ids: Collection[str]) -> None:
 
 
 def dismiss_deleted(store: Store, deleted: Filter) -> bool:
-    """If all of a task's failed or cancelled jobs were deleted, forget the pruned ones too. Return whether there were any."""
+    """Forget a task's failures or expiries if the filter `deleted` selected all its failed or cancelled jobs.
+
+    This also covers the jobs that were pruned earlier. Returns whether there was anything to forget.
+    """
+    # The filter must name a task, and restrict nothing else but the states. A filter without states selects all states.
     if deleted.task is None or deleted != Filter(deleted.states, task=deleted.task):
         return False
     failed = not deleted.states or State.FAILED in deleted.states

@@ -1,6 +1,6 @@
-"""Stores the last request to each worker name, so that a worker that its supervisor starts later still gets the request.
+"""Stores the last request to each worker name, so that the request also reaches a worker that a supervisor starts later.
 
-The supervisor cannot pass it on, because it never opens the store.
+The supervisor cannot pass the request on, because the supervisor never opens the store.
 """
 
 from __future__ import annotations

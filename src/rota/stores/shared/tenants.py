@@ -20,6 +20,7 @@ def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
         if rows:
             return next((first for _, first in decoded(rows, TENANTS, str)), id)
         _begin(table, now)
+        # The swap fails if another process has just recorded the name. The next pass then reads that process's tenant.
         if table.swap(None, SeriesRow(TENANTS, position, json.encode(id).decode()), [], []):
             return id
 
@@ -39,6 +40,7 @@ def forget_tenants(store: Store) -> None:
     """Forget the first tenant of every name. This is for tests: other processes remember them."""
     if (table := series_table(store)) is None:
         return
+    # Only a swap can delete rows, so this swaps the one row of `TENANTS_SINCE` for itself.
     for since in table.read([SeriesRange(TENANTS_SINCE)])[1]:
         table.swap(since.data, since, [SeriesRange(TENANTS)], [])
 

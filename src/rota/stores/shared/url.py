@@ -49,7 +49,10 @@ def mark_explicit_none(init: F) -> F:
 
 
 def choose_url(url: str | None) -> tuple[str, str | None]:
-    """Return the URL to use and, if it names a local file by what looks like an unset variable, the cause."""
+    """Return the URL to use, and the reason why that URL may be unintended, or `None`.
+
+    There is a reason if Rota falls back on a local file and an unset environment variable looks like the cause.
+    """
     if url is not None and url is not _EXPLICIT_NONE:
         if not isinstance(url, str):
             raise ConfigError(f"url= is {describe_type(url)}: pass a string, for example 'sqlite:///jobs.db'")
@@ -125,7 +128,7 @@ def _sqlite_url(rest: str, given: str) -> str:
         # Trimming has removed any spaces at the end of the file name, so read the name from the original.
         typed = re.sub("[\t\r\n]", "", given.partition(":///")[2])
     path = typed.strip()
-    if path != typed and _exists(unquote(typed)):  # it may hold jobs
+    if path != typed and _exists(unquote(typed)):  # the file with the stray white space may hold jobs
         log.warning("the name of the SQLite file %r has stray white space: rename the file and correct the URL", typed)
         path = re.sub(r"\s", lambda blank: quote(blank[0]), typed)
     elif path.startswith("~/") and not _exists("~"):

@@ -16,7 +16,7 @@ from rota.stores.base.waiter import Waiter
 log = logging.getLogger("rota")
 
 _CHECK_INTERVAL = 0.5
-"""Seconds between checks of all watched jobs. They find the ends that were not reported, such as that of a deleted job."""
+"""Seconds between checks of all watched jobs. A check finds a job whose end was not reported, such as a deleted job."""
 _CHECK_FACTOR = 20
 """The interval is at least this many times the duration of a check."""
 _MAX_DELAY = 1.0
@@ -44,7 +44,7 @@ class JobWatch(Protocol):
 
 
 class Waiters:
-    """The waiters of one store. Thread-safe. Starts nothing until the first of them."""
+    """The waiters of one store. Thread-safe. Opens no connection and starts no thread until the first waiter is added."""
 
     def __init__(self, open_watch: Callable[[], JobWatch]) -> None:
         self._open_watch = open_watch
@@ -126,7 +126,8 @@ class _Notifier:
                 try:
                     self._watch(wakeup)
                 except (RotaError, OSError) as error:
-                    # An outage is reported to the callers, and a pooler is no fault. A missing privilege would go unnoticed.
+                    # The callers see an outage in their own reads, and a pooler that prevents watching is not a fault. Any
+                    # other error, such as a missing privilege, would go unnoticed, so it gets one warning.
                     is_expected = isinstance(error, StoreUnavailable | NotSupported | OSError)
                     level = logging.DEBUG
                     if not is_expected and not self._warned:
@@ -171,7 +172,10 @@ class _Notifier:
             watch.close()
 
     def _take_changes(self, everything: bool = False) -> tuple[list[str], list[str]]:
-        """Return the jobs to start watching, or with `everything` all jobs to watch, and those to stop watching."""
+        """Return two lists: the jobs to start watching, and the jobs to stop watching.
+
+        With `everything`, the first list has all jobs that have waiters, including those that are already watched.
+        """
         with self._lock:
             changed, self._changed = self._changed, set()
             added = list(self._waiters) if everything else [id for id in changed if id in self._waiters]

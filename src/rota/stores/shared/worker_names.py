@@ -14,7 +14,7 @@ from rota.stores.base import Store
 from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
 
 _ROWS = 16_384
-"""The most names that are kept. A worker replaces an earlier one whose id has the same hash, so nothing needs pruning."""
+"""The most names that are kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""
 
 
 def name_row(worker: WorkerRow) -> SeriesRow:

@@ -1,4 +1,4 @@
-"""The stored form of a worker's retentions: one JSON object for those of its tasks and that of its app."""
+"""The stored form of a worker's retentions: one JSON object that has the retentions of its tasks and of its app."""
 
 from __future__ import annotations
 

@@ -28,11 +28,15 @@ _FIRST_POLL_INTERVAL = 0.0005
 _BACKOFF_DIVISOR = 8
 """After the fast polls, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
 _QUIET_INTERVAL = 0.005
-"""Seconds to the first poll after a commit. It is only for a transaction that wrote before that commit was seen."""
+"""Seconds to the first poll after a commit. That poll only finds a transaction that wrote before the commit was seen."""
 
 
 class Version(NamedTuple):
-    """How often this process has opened the file and found it replaced, and the file's `data_version`."""
+    """A value that changes with every commit, and whenever this process reopens the file.
+
+    `openings` counts how often this process has opened the file, and `replacements` how often it has found the file replaced.
+    `commits` is SQLite's `data_version`.
+    """
 
     openings: int
     replacements: int
@@ -55,7 +59,7 @@ class Watch(Protocol):
 class DirectChannel:
     """Runs each transaction as it is sent, and waits on a `Watch`.
 
-    Most commits are claims and completions. An idle worker sleeps through them, at the cost of one read.
+    Most commits are claims and completions. An idle worker sleeps through those, at the cost of one read for each commit.
     """
 
     ahead = 1
@@ -70,6 +74,7 @@ class DirectChannel:
         self._timers: list[object] | None = None
         """The due time, expiry time and pauses that the worker was last notified of."""
         self._may_claim = False
+        """Whether the last `_has_work` found that a claim may get a job."""
         self._results: deque[list[list[Row]] | Exception] = deque()
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
@@ -87,6 +92,7 @@ class DirectChannel:
         return result
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
+        """Sleep until a wake-up or a commit that matters. `on_notify` is empty, or has the claim to run after such a commit."""
         if not on_notify:
             self._timers = None
             return self._watch.wait(timeout, wakeup)
@@ -110,11 +116,13 @@ class DirectChannel:
             self._may_claim = False
         else:
             self._may_claim = first_queue in queues or bool(self._read("has_queued", {"queues": queues}))
+        # Only a claim under limits has the parameter `names`, which lists the limits.
         has_limits = "names" in claim
         if has_limits and not self._may_claim:
             self._may_claim = bool(self._read("limits_pending", claim))
         if self._may_claim:
-            # A worker that gets a job does not look at its timers. They stay unrecorded, so the claim's commit reports them.
+            # A worker that gets a job does not look at its timers. So `_timers` is not updated here, and a change of the timers
+            # is still reported after the claim's own commit.
             return True
         timers_changed = timers != self._timers
         self._timers = timers
@@ -181,6 +189,7 @@ class CommitWatch:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
         if self._polls_slowly and since < _SLOW_POLL_INTERVAL:
             return wakeup.wait(min(left, _SLOW_POLL_INTERVAL))
+        # Back off: the longer ago the last activity was, the longer the sleep. inotify ends the sleep at the next write.
         interval = since / _BACKOFF_DIVISOR if self._uncommitted else max(4 * since, _QUIET_INTERVAL)
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, interval), self._file_watch.file)
         if self._file_watch.modified():

@@ -35,9 +35,11 @@ _ID, _ARGS, _PRIORITY, _DUE = 0, 3, 7, 8
 
 
 def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[Row]:
-    """Run one of `FIRST_QUEUED`. `plain_claim` ends with the row of `plain_claim_status`.
+    """Run one of `FIRST_QUEUED`, and return its jobs. For `plain_claim`, the row of `plain_claim_status` comes last.
 
-    The select leaves out any arguments above an equal share of `max_bytes`, so only then can the jobs be too large together.
+    The select returns null for a job's arguments if they exceed an equal share of `max_bytes`. The jobs can therefore exceed
+    `max_bytes` together only if some arguments are null. In that case `_with_large_args` reads those arguments and shortens the
+    list of jobs.
     """
     params = {**without_paused(cursor, given)}
     params["max_inline"] = min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))

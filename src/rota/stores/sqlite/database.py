@@ -146,6 +146,7 @@ class SqliteDatabase:
             def send(calls: Sequence[Call]) -> list[list[Row]]:
                 return [run_call(cursor, query, params) for query, params in calls]
 
+            # `func` takes two senders, of which the second may also commit. Here the engine commits after `func` returns.
             return func(send, send)
 
         self.open()
@@ -204,7 +205,7 @@ class SqliteDatabase:
         return self.transaction(lambda run: resolve_skipped(run, [job], current_time))
 
     def set_idle(self, worker: str, asleep: bool) -> None:
-        """Keep the flag in memory. Watches see every commit anyway, and writing it would only wake other workers."""
+        """Keep the idle flag in memory. Watches see every commit anyway, and storing the flag would only wake other workers."""
         if asleep:
             self._idle.add(worker)
         else:

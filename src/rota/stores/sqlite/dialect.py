@@ -25,7 +25,8 @@ _RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
 class SqliteDialect:
     """The `Dialect` of a SQLite file.
 
-    Ids are selected as expressions, because the caller may have registered converters for column types.
+    The queries select ids as expressions, such as `id || ''`, so that no converter that the caller has registered for a column
+    type applies to them.
     """
 
     system = "sqlite"
@@ -74,13 +75,15 @@ class SqliteDialect:
     def _checked_file_id(self, path: str) -> FileId | None:
         """Return the identity of the file at this path, if there is one.
 
-        Raises while any connection of this process has a deleted or renamed file open: SQLite does not reveal which.
+        Raises `StoreUnavailable` while any connection of this process has a deleted or renamed file open. The caller's
+        connection may be that one: SQLite does not reveal which connection has the file.
         """
         names = [path, f"{path}-wal", f"{path}-shm"]
         current = [quiet_file_id(name) or file_id(name) for name in names]
         database = current[0]
         if current == self._checked:
             return database
+        # The identity of the earlier database file, if the path now leads to another file.
         previous = self._database if self._database != database else None
 
         def stale_path() -> str | None:

@@ -46,6 +46,7 @@ __all__ = ["Engine", "FileEngine"]
 T = TypeVar("T")
 
 _WAL_LIMIT = 64 * 1024 * 1024
+"""The size in bytes to which SQLite truncates the write-ahead log (WAL) when it starts the log again."""
 _FORK_TIMEOUT = 5.0
 """Seconds that a fork waits for another thread's transaction."""
 _CONFLICT_WAIT = 1.0
@@ -78,6 +79,7 @@ class FileEngine:
         """Whether the file was deleted or replaced while open, so that reopening must not create it."""
         self._check_files_at = 0.0
         self._durable_sync = "full"
+        """The value of `pragma synchronous` for durable writes."""
         self._fork_locks: dict[int, list[threading.Lock]] = {}
         """The locks that each forking thread holds, by thread id."""
         self._reset_locks: dict[int, threading.Lock] = {}
@@ -91,7 +93,8 @@ class FileEngine:
     def _translate(self, error: sqlite3.Error) -> StoreError:
         refused = getattr(error, "sqlite_errorname", "") == "SQLITE_READONLY"
         if refused and self._writer is not None and not self._opened_read_only and is_writable(self.path):
-            # SQLite shares the index of the write-ahead log among all connections of a process.
+            # The file is writable and was opened as such, but SQLite refuses to write. SQLite shares the index of the
+            # write-ahead log among all connections of a process, so one read-only connection causes this.
             stuck = StoreUnavailable(
                 f"the SQLite file {self.path} stays read-only, because another connection of this process opened it while it "
                 "was not writable: close that connection, or restart the process"
@@ -146,6 +149,7 @@ class FileEngine:
             if self._pid == os.getpid():
                 return
             inherited = [connection for connection in (self._writer, self._reader) if connection is not None]
+            # A lock that is held means that one of the parent's threads was using a connection at the fork.
             if self._writing.locked() or self._reading.locked():
                 keep_inherited(inherited)
             elif inherited:
@@ -154,7 +158,7 @@ class FileEngine:
 
     def ready(self, auto_migrate: bool) -> list[str]:
         self._reset_if_forked()
-        # Inside this thread's own transaction the file cannot be reopened; the check after its commit raises instead.
+        # A stale file cannot be reopened inside this thread's own transaction. `_with_writer` then raises after the commit.
         stale = self._changed() or self._became_writable()
         if self._writer is None or (stale and self._writer_thread != threading.get_ident()):
             with self._writing, self._reading, self._errors:
@@ -192,7 +196,8 @@ class FileEngine:
     def _close_stale(self, wait: bool) -> None:
         """Close the connections to files that were deleted or replaced. The caller holds both locks.
 
-        `wait` is for a caller that reopens the file: it allows the full timeout for saving the old log, and logs a warning.
+        A caller that will reopen the file passes `wait`. The old write-ahead log then gets the full timeout to be saved, and a
+        warning is logged.
         """
         files, writer, reader = self._files, self._writer, self._reader
         if files is None or writer is None or reader is None:
@@ -289,7 +294,7 @@ class FileEngine:
         with self._errors:
             connection = connect(self.path)
             connection.execute("pragma busy_timeout = 0")
-            with suppress(sqlite3.Error):  # the first read opens the log; a lasting error recurs at the next
+            with suppress(sqlite3.Error):  # the first read opens the log; a lasting error is raised by the next read
                 connection.execute("pragma schema_version").fetchall()
             if reason := withdraw_wal(self.path, wal):
                 connection.close()
@@ -371,6 +376,7 @@ class FileEngine:
                 return wal
             if monotonic() > deadline:
                 raise unsafe_error(self.path, reason)
+            # The conflict may come from another engine of this process that still has the old files open.
             for engine in _live_engines():
                 if engine._changed():
                     engine.close_idle()
@@ -389,7 +395,7 @@ class FileEngine:
         before = file_id(self.path)
         self._opened_read_only = not is_writable(self.path)
         writer = self._connect(wal)
-        database = before or file_id(self.path)
+        database = before or file_id(self.path)  # a new file has an identity only once the connection has created it
         try:
             ran = self._prepare(writer)
             [journal] = writer.execute("pragma journal_mode").fetchone()
@@ -417,7 +423,7 @@ class FileEngine:
             [found] = writer.execute("pragma journal_mode").fetchone()
             self._journal = found if has_tables(writer) else "wal"
         [journal] = self._retry_while_locked(lambda: writer.execute(f"pragma journal_mode = {self._journal}").fetchone())
-        # Deleting a rollback journal is the commit, and only "extra" syncs the directory after that.
+        # Without a WAL, a transaction commits by deleting its journal. Only "extra" syncs the directory after that deletion.
         self._durable_sync = "full" if journal == "wal" else "extra"
         writer.execute(f"pragma synchronous = {self._durable_sync}")
         self._full_sync = True
@@ -440,7 +446,8 @@ class FileEngine:
     def _retry_while_locked(self, attempt: Callable[[], T]) -> T:
         """Call `attempt` until no other process holds the lock, and return its result.
 
-        SQLite's busy handler backs off to 100 ms, so new writers overtake waiting ones. Here all retry at the same rate.
+        SQLite's own busy handler backs off to 100 ms, so new writers would overtake waiting ones. In this loop all writers
+        retry at the same rate.
         """
         deadline = monotonic() + self._timeout
         while True:

@@ -2,6 +2,9 @@
 
 SQLite keeps using its open file descriptors and reports no error. See "Unlinking or renaming a database file while in use" and
 "Mispairing database files and hot journals" in SQLite's "How To Corrupt An SQLite Database File".
+
+In WAL mode a database is three files: the database itself, the WAL (`-wal`) and the WAL's index (`-shm`). Linux's /proc shows
+an open file that was deleted as "PATH (deleted)", which is how this module finds such files.
 """
 
 from __future__ import annotations
@@ -43,7 +46,8 @@ def wal_ids(path: Path) -> dict[str, FileId | None]:
 class OpenFiles:
     """The files behind an engine's open connections.
 
-    `database` is the identity that `path` had when they were opened. `wal` is `wal_ids` from before that, if there is a WAL.
+    `database` is the identity of the file at `path` when the connections were opened. `wal` is the result of `wal_ids` from
+    just before they were opened, or is empty if the database has no WAL.
     """
 
     def __init__(self, path: Path, database: FileId | None, wal: Mapping[str, FileId | None]) -> None:
@@ -67,6 +71,7 @@ class OpenFiles:
         """Checkpoint a WAL that was separated from its database, so that its commits survive. Return false if it is busy."""
         if self._wal not in self._ids:
             return True
+        # Another process may have created an empty WAL by mistake. Give its `withdraw_wal` time to delete that file.
         deadline = monotonic() + _WITHDRAWAL_WAIT
         while self._displaced() and monotonic() < deadline:
             time.sleep(0.01)
@@ -86,7 +91,8 @@ class OpenFiles:
             elif self._wal in self._ids:
                 if not self._in_place(self._wal):
                     self._remove_orphans()  # a write in progress elsewhere could still add the old WAL's frames to the index
-                # The last connection to close would checkpoint the old WAL and delete the new one. A read-only one cannot.
+                # The last connection to close would checkpoint the old WAL and delete the new one. A read-only connection
+                # cannot do that, so open one and close it last. It opens the files only at its first read.
                 with suppress(sqlite3.Error):
                     last = stack.enter_context(closing(sqlite3.connect(f"{self._real.as_uri()}?mode=ro", uri=True)))
                     last.execute("pragma schema_version").fetchall()
@@ -116,7 +122,10 @@ class OpenFiles:
 
 
 def _opened_id(name: str, before: FileId | None) -> FileId | None:
-    """Return the identity of a file that SQLite has just opened or created, and that may have been deleted since."""
+    """Return the identity of a file that SQLite has just opened or created, or `_GONE` if the file has been deleted since.
+
+    `before` is the identity that the path had before SQLite opened it.
+    """
     found = file_id(name)
     if found is not None and found == before:
         return found
@@ -148,11 +157,13 @@ def _locked(directory: Path) -> Iterator[None]:
 def conflict(path: Path) -> str | None:
     """Return why opening the database now would pair it with the wrong WAL, or `None`.
 
-    Reads Linux's /proc and finds nothing elsewhere. It must not open the files: closing one would drop this process's locks.
+    Reads Linux's /proc and finds nothing elsewhere. This function must not open the database's files: closing a file would drop
+    this process's locks on it.
     """
     real = path.resolve()
     wal, shm = f"{real}-wal", f"{real}-shm"
     on_database, on_shm = _lock_holders([file_id(real), file_id(shm)])
+    # A process that locks the index but not the database may be using the index for an earlier database at this path.
     for pid in on_shm - on_database:
         files = _open_files(pid)
         if shm in files and str(real) not in files:
@@ -160,19 +171,22 @@ def conflict(path: Path) -> str | None:
                 f"process {pid} still uses {wal} for the database that was deleted or replaced: stop that process, and delete "
                 f"{wal} and {shm} if they remain"
             )
+    # The WAL is gone, but a process may still have unsaved commits in the deleted file.
     if file_id(wal) is None:
         for pid in on_database:
             if _has_deleted_commits(_open_files(pid), wal):
                 return _unsaved(wal, pid)
+    # This process locks the database but not the current index, so it may still be using a deleted index.
     if os.getpid() in on_database - on_shm and f"{shm} (deleted)" in _open_files(os.getpid()):
         return f"{shm} was deleted while another connection of this process uses it: close that connection"
     return None
 
 
 def withdraw_wal(path: Path, before: Mapping[str, FileId | None]) -> str | None:
-    """Delete the empty WAL that a new connection created in place of one with unsaved commits, and return the conflict.
+    """Delete an empty WAL that a new connection has created in place of a deleted WAL with unsaved commits.
 
-    This catches a deletion between `conflict` and the connection's first read. `before` is `wal_ids` from before both.
+    Returns the description of that conflict, or `None` if there is none. This catches a WAL that was deleted between the call
+    of `conflict` and the connection's first read. `before` is the result of `wal_ids` from before `conflict` was called.
     """
     wal, _shm = before
     old = before[wal]
@@ -181,7 +195,7 @@ def withdraw_wal(path: Path, before: Mapping[str, FileId | None]) -> str | None:
     [on_database] = _lock_holders([file_id(path)])
     for pid in on_database:
         files = _open_files(pid)
-        # A process that uses the new WAL may only have inherited a descriptor of the old one.
+        # Skip a process that has the new WAL open: it may merely have inherited a descriptor of the old WAL.
         if wal not in files and _has_deleted_commits(files, wal) and file_id(files[f"{wal} (deleted)"]) == old:
             Path(wal).unlink(missing_ok=True)
             return _unsaved(wal, pid)
@@ -221,6 +235,7 @@ def _lock_holders(files: Sequence[FileId | None]) -> list[set[int]]:
     with suppress(OSError, ValueError):
         if any(files):
             for line in Path("/proc/locks").read_text().splitlines():
+                # A line ends with the process id, the file, and the start and end of the locked range.
                 *_, pid, file, _, _ = line.split()
                 if " POSIX " in line and ":" in file:
                     inode = int(file.rpartition(":")[2])  # the field is major:minor:inode

@@ -1,9 +1,9 @@
 """Disposes of SQLite connections that a child inherited because they could not be closed before the fork.
 
-SQLite records its file locks per process. A child inherits the record but not the locks, so its new connections take none.
-Another process that closes the file then seems to be the last, and deletes the WAL that the child writes to. Closing the last
-inherited connection clears the record. See "Carrying an open database connection across a fork()" in SQLite's "How To Corrupt
-An SQLite Database File".
+SQLite records its file locks per process. A child inherits the record but not the locks, so the child's new connections take no
+locks. Another process that closes the file then seems to be its last user, and deletes the write-ahead log (WAL) that the child
+writes to. Closing the last inherited connection clears the record. See "Carrying an open database connection across a fork()"
+in SQLite's "How To Corrupt An SQLite Database File".
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ _KEPT_OPEN: list[sqlite3.Connection] = []
 def close_inherited(path: Path, connections: Sequence[sqlite3.Connection]) -> None:
     """Close connections that were idle at the fork, without checkpointing and deleting a WAL that others may use.
 
-    Only a process's last connection does that, and a read-only one cannot, so a read-only connection is closed last.
+    Only a process's last connection checkpoints and deletes the WAL, and a read-only connection cannot. So this opens a
+    read-only connection, makes it open the files with one read, and closes it last.
     """
     try:
         with closing(sqlite3.connect(f"{path.as_uri()}?mode=ro", uri=True)) as last:
@@ -31,5 +32,5 @@ def close_inherited(path: Path, connections: Sequence[sqlite3.Connection]) -> No
 
 
 def keep_inherited(connections: Sequence[sqlite3.Connection]) -> None:
-    """Keep connections that are in one of the parent's transactions. Garbage collection would close them and roll it back."""
+    """Keep connections open that are in one of the parent's transactions: closing them would roll that transaction back."""
     _KEPT_OPEN.extend(connections)

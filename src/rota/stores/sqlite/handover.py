@@ -38,12 +38,14 @@ def run_handover(run: Run, params: Params) -> list[Row]:
     # The held jobs compete with the queued jobs, and with the held jobs of other partitions that are due for a recheck.
     slots = cast(int, params["limit"])
     queues = cast(list[str], params["queues"])
+    # Read one held job more than can be taken, to learn whether a partition still holds jobs afterwards.
     many = max(0, min(max(free.values()), slots)) + 1
     due_rows = run("due_partitions", {**params, "limit": len(holding) + MAX_DUE_PARTITIONS + 1})
     others_due = {Partition(*row) for row in due_rows}.difference(free)
     rivals = partitions_json([*holding, *others_due])
     found = run("first_waiting", {"partitions": rivals, "many": many, "queues": queues, "limit": slots})
 
+    # The partitions that are not in a cooldown.
     open_now = {partition for partition, state in locked.states.items() if (state.usage.closed_until or 0) <= locked.now}
     waiting: list[Waiting] = []
     held: dict[str, Partition] = {}
@@ -53,6 +55,7 @@ def run_handover(run: Run, params: Params) -> list[Row]:
         waiting.append(Waiting(id, partition, may_take))
         if is_held and partition is not None:
             held[id] = partition
+    # Take no job if there are too many due partitions to compare them all, or if the worker is no longer registered.
     blocked = len(others_due) > MAX_DUE_PARTITIONS or not run("worker_exists", params)
     taken = {} if blocked else hand_over(waiting, free, slots)
 
@@ -102,7 +105,8 @@ def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row
 
 def _update_rechecks(run: Run, locked: LockedPartitions, spare: Counter[Partition], still_holding: set[Partition]) -> None:
     """Mark the partitions that have spare permits and held jobs for a recheck, and unmark those without held jobs."""
-    # The two nulls leave `started_at` and `keep_until` unchanged. The query drops the recheck if no jobs are held.
+    # An entry is (name, key, started_at, keep_until, opens_at, look_at). The two nulls leave `started_at` and `keep_until`
+    # unchanged. `look_at` is the time of the recheck, and the query clears it if the partition holds no jobs.
     updates = [
         (partition.limit, partition.key, None, None, state.opens_at, locked.now)
         for partition, state in locked.states.items()

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 _MODIFIED = 0x2
+"""`IN_MODIFY`, the event for a write to a file."""
 
 
 class FileWatch:

@@ -26,10 +26,11 @@ def acquire(cursor: Cursor, lock: TransferLock) -> None:
     """Acquire the transfer lock, inside a transaction; see `check_acquirable`."""
     check_acquirable(current(cursor.run), lock)
     _drop_triggers(cursor)
+    # `seal` is the lock as JSON. The triggers allow writes while `lifted` is true; see `under_transfer_lock`.
     cursor.script("create table rota_seal (seal text not null, lifted integer not null)")
     cursor.run("insert_transfer_lock", {"lock": to_json(lock)})
     for name, table, change in _triggers():
-        # SQLite accepts no parameter here, and before 3.47 only a literal.
+        # SQLite accepts no parameter as the message of `raise`, and before 3.47 only a literal.
         cursor.script(
             f"create trigger {name} before {change} on {table} "  # noqa: S608  # fixed names, and the message is quoted
             f"when not (select lifted from rota_seal) begin select raise(abort, {sql_literal(error_text(lock))}); end"

@@ -15,6 +15,7 @@ from rota.stores.sql import queries
 from rota.stores.sql.rows import as_json
 
 _LIST = re.compile(r"in(?<!\win) :(\w+)")  # a leading `\b` would slow the search, and so every program's start
+"""Matches `in :name`. The lookbehind makes sure that `in` is a whole word."""
 _ALL = slice(None)
 
 

@@ -7,7 +7,8 @@ max
 min
 
 -- fragment: stored_wait
--- The wait in an item's context: the number after the first comma from character 51 on. The cast ignores the text after it.
+-- The wait in an item's context. The context begins with the item's group, [id, size, wait]. The id has a fixed length, so the
+-- size always starts at character 51, and the wait follows the next comma. The cast ignores the text after the number.
 cast(substr(context, 51 + instr(substr(context, 51, 20), ','), 20) as integer)
 
 -- name: insert_item
@@ -20,7 +21,7 @@ returning 1
 {insert_item}
 
 -- name: first_items
--- The row ids of the items of an `ItemClaim`, in claim order.
+-- The row ids of the items of an `ItemClaim`. The oldest items are chosen, and then sorted into claim order.
 select json_group_array(number)
 from (
     select number

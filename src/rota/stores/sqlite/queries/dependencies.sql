@@ -1,4 +1,13 @@
 -- SQLite's queries for dependencies, steps and sequences. The write lock excludes other writers, so nothing else is locked.
+--
+-- A row of `rota_links` ties `job` to a `parent`. Among the links that have a parent, `n = 0` is the link to a predecessor,
+-- such as the previous job of a sequence, and `n > 0` is a link to a declared parent or to a job that a step enqueued. The
+-- stages are:
+-- - new: the parent is not marked as `awaited` yet.
+-- - open: the parent is unfinished, and its outcome will be copied to the link.
+-- - ended: the parent has finished.
+-- - counted: the link is no longer included in the job's `waits`, the number of links that the job waits for.
+-- - abandoned: the job was cancelled, and the parent, which one of its steps enqueued, must be cancelled too.
 
 -- name: await_unlocked
 -- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
@@ -46,7 +55,10 @@ json_extract(value, '$[6]')
 
 -- name: put_links
 -- Store links, each in the stage that its parent's state calls for. `h` is the parent, if it has finished.
--- A link whose parent is gone keeps the outcome that it had. With `count`, a link that has ended and cancels nothing is counted.
+-- - A link is open if its parent is unfinished and awaited, or is a predecessor that has halted the sequence.
+-- - With `count`, a link is counted at once if its parent has finished and does not cancel the job. This excludes predecessors.
+-- - Any other link has ended. If the parent is gone, an existing link keeps the outcome that it had.
+-- `where true` keeps SQLite from parsing `on conflict` as the condition of a join.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select {link_entry.job}, {link_entry.name}, {link_entry.n}, {link_entry.parent},
        {link_entry.is_strict}, {link_entry.output},
@@ -66,18 +78,18 @@ set parent = excluded.parent, stage = excluded.stage,
     result = case when excluded.stage = 'ended' and excluded.outcome is null then result else excluded.result end
 
 -- name: lock_pending_links
--- The links that `promote` has to settle, each with its row's address.
+-- The links that `promote` has to settle, each with its rowid, which `set_stage` takes.
 select json_group_array(json_array(rowid, job, name, n, parent, is_strict, output, stage, outcome, reason)) as packed
 from (select rowid, * from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit :limit)
 
 -- name: lock_linked
--- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked.
+-- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked (always, on SQLite).
 select json_group_array(json_array(id, worker is not null, true)) as packed
 from rota_jobs
 where id in :ids
 
 -- name: set_stage
--- Set the stage of the links at these addresses.
+-- Set the stage of the links with these rowids.
 update rota_links set stage = :stage where rowid in :rowids
 
 -- name: subtract_waits
@@ -85,7 +97,7 @@ update rota_links set stage = :stage where rowid in :rowids
 update rota_jobs set waits = waits - counted.value from json_each(:entries) as counted where rota_jobs.id = counted.key
 
 -- name: lock_sequences
--- Locks nothing. It returns the isolation level with which Postgres would see every committed job.
+-- Locks nothing. On Postgres this query returns the isolation level, so it returns the level that sees every committed job.
 select 'read committed'
 
 -- name: last_tickets
@@ -108,6 +120,7 @@ where rota_jobs.id = place.key
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
+-- The JSON path `$."ID"[i]` reads field i of the entry of the job with that id.
 insert into rota_links ({kept_outcome_columns})
 select {constant_values},
        j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[{end.state}]'), 'succeeded'),
@@ -121,6 +134,7 @@ where (select true from rota_links where parent = e.key and n > 0 limit 1)
 -- name: end_dropped_links
 -- Copy the outcomes of the jobs that `drop` has just deleted to the links that wait for them. `entries` has an `End` by job id,
 -- except for jobs that succeeded without a result. The unary plus keeps SQLite from searching by stage.
+-- The `exists` skips the work if no link at all is waiting for `promote`.
 update rota_links
 set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[{end.state}]'), 'succeeded'),
     reason = case when json_extract(:entries, '$."' || parent || '"[{end.state}]') <> 'succeeded'

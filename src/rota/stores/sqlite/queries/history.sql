@@ -21,7 +21,7 @@ where series = {wanted_range.series}
   and position between {wanted_range.first} and {wanted_range.last}
 
 -- name: put_history
--- Write rows, replacing those at the same positions.
+-- Write rows, replacing those at the same positions. `where true` keeps SQLite from parsing `on conflict` as part of a join.
 insert into rota_metrics (series, position, data)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]')
 from json_each(:entries)

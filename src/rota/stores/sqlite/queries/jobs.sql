@@ -3,6 +3,11 @@
 -- A query may have several statements. They run in order with the same parameters, and the first that returns rows gives the
 -- result. A column named `packed` holds all rows as one JSON array: fetching rows one by one releases and reacquires the GIL
 -- for each, which costs milliseconds per row while another thread is computing.
+--
+-- A list or a mapping is passed as JSON and read with `json_each`, whose columns are `key` and `value`. A comment such as
+-- "[claim, progress] by id" gives the shape of the entries. SQLite never reorders a `cross join`, so the table on its left is
+-- the outer loop. `rota_history` has the finished jobs, and `rota_jobs` has all others. A running job keeps the state 'queued'
+-- and has a `worker`. `rota_rooms` has the limits' partitions, and `rota_places` has their permits.
 
 -- fragment: each_job
 json_each(:jobs)
@@ -16,8 +21,8 @@ on conflict do nothing;
 select changes(), null
 
 -- name: insert_alike
--- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id. Ids sort by time, so most
--- need no lookup among the finished jobs.
+-- Like `insert`, for jobs without a key that differ only in their arguments. `jobs` has the arguments by id, so `job.key` is an
+-- id. Ids sort by time, so most new ids are above every finished job's id, and need no lookup in `rota_history`.
 insert into rota_jobs ({plain_columns})
 select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
        case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
@@ -53,7 +58,8 @@ and (j.key is {compared.key} or (j.key is null and j.key_waiting and j.claim > 0
 
 -- name: compare
 -- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
--- A key that lasts until the job starts is gone after the first claim.
+-- A key that lasts until the job starts is gone after the first claim. `|| ''` makes the id an expression, so that column
+-- converters on the caller's connection do not apply to it.
 select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = {compared.id}
 union all
 select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = {compared.id}
@@ -86,9 +92,9 @@ select (select min(queue) from rota_jobs where state = 'queued' and worker is nu
        (select min(next_at) from rota_stored_schedules)
 
 -- name: merge_queues
--- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge: it takes the
--- first of the jobs found so far, and adds the next of that job's queue. It reads one job of every queue, and
--- one more for each job that it returns.
+-- The rowids of the first queued jobs of these queues, as one JSON array. The ordered recursion is a k-way merge. It starts
+-- with the first job of every queue. Each step outputs the earliest of the jobs found so far, and adds the next job of that
+-- job's queue. So the query reads one job of every queue, and one more for each job that it returns.
 with recursive merged (job, queue, priority, due, id) as (
     select j.rowid, j.queue, j.priority, j.due, j.id
     from json_each(:queues) as q cross join rota_jobs as j
@@ -128,7 +134,8 @@ select json_group_array(rowid)
 from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
 
 -- fragment: claimed.args
--- `claimed_columns` are the fields of `Claimed`, for a job that is about to be claimed. Large arguments are left to `large_args`.
+-- `claimed_columns` are the fields of `Claimed`, read just before the job is claimed. The `claimed.*` fragments give the values
+-- that differ from the stored columns. Large arguments are null here, and `large_args` reads them.
 case when length(args) < :max_inline then args end
 
 -- fragment: claimed.claim
@@ -167,8 +174,8 @@ json_each(:ends) as e cross join rota_jobs as j
 j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 
 -- name: succeed
--- Move succeeded jobs to `rota_history`, if their claim is current. The moved jobs are then
--- among its last rows, and are the only jobs in both tables.
+-- Move succeeded jobs to `rota_history`, if their claim is current. The later statements have to find the jobs that the first
+-- one copied. Those are among the last rows of `rota_history`, at most one for each id, and are the only jobs in both tables.
 insert into rota_history ({history_columns})
 select {copied_values},
        'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
@@ -187,13 +194,15 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- Delete finished jobs that are not to be kept, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
 from {ends_and_jobs} where {is_current_claim};
--- End the new links to these jobs. The unary plus keeps SQLite from searching by stage.
+-- End the new links to these jobs. The `exists` skips the work if no link at all is waiting for `promote`. The unary plus keeps
+-- SQLite from searching by stage.
 update rota_links
 set stage = 'ended', outcome = null
 where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
   and +stage = 'new'
   and parent in (select j.id from {ends_and_jobs} where {is_current_claim});
--- Delete their attempts, their logs if the store has any, and the jobs themselves.
+-- Delete the jobs' attempts, their logs if the store has any, and the jobs themselves. A job on its first claim has no
+-- attempts.
 delete from rota_attempts where job in (select j.id from {ends_and_jobs} where {is_current_claim} and j.claim > 1);
 delete from rota_logs
 where (select max(rowid) from rota_logs) is not null and job in (select j.id from {ends_and_jobs} where {is_current_claim});
@@ -224,7 +233,7 @@ from {ends_and_jobs} where {is_current_claim} and {is_kept};
 delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and {is_kept})
 
 -- fragment: is_kept
--- Whether the job `j` is kept. An entry with `only_halting` keeps its job only if that halts its sequence.
+-- Whether the job `j` is kept. If the entry has `only_halting`, the job is kept only if it halts its sequence.
 (j.halt or json_extract(e.value, '$[{end.only_halting}]') is null)
 
 -- name: put_back
@@ -252,8 +261,10 @@ select {copied_values},
        'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
 from {ends_and_jobs} where {is_current_claim} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and j.cancelling);
--- Requeue the others. A job that listens and was woken is queued. A parked job is due `:never` if it has links to wait for,
--- or listens. A job without a wait keeps its due time.
+-- Requeue the other jobs. The first of these cases that applies decides:
+-- - A job that listens for signals, and was woken while it ran, is queued and due now.
+-- - A parked job that listens, or has links to wait for (`waits`), is scheduled for `:never`, a time in the year 9999.
+-- - Any other job is due after its wait. Without a wait, it keeps its due time.
 update rota_jobs
 set state = case when woken and requeued.listens then 'queued'
                  when requeued.wait > 0 or (requeued.parked and (waits > 0 or requeued.listens)) then 'scheduled'
@@ -316,7 +327,8 @@ select id from rota_jobs where id in :ids;
 delete from rota_history where id in :ids and id in (select id from rota_jobs)
 
 -- fragment: final_state
--- The index of finished jobs is on this expression, which a query must repeat to use it.
+-- A finished job's state. The index of finished jobs is on this expression, which a query must repeat to use the index. With an
+-- index on the plain column, SQLite would use it for every search by state, and then sort all that it found.
 state || ''
 
 -- fragment: is_recent
@@ -326,7 +338,7 @@ id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >
 and created_at > :now - :span
 
 -- fragment: queued_queues
--- The queues that have queued jobs, found with a skip scan of the index.
+-- The queues that have queued jobs, found with a skip scan of the index: each row of `hop` seeks the next larger queue name.
 with recursive hop (name) as (
     select (select min(queue) from rota_jobs where state = 'queued' and worker is null)
     union all
@@ -366,7 +378,7 @@ look_at <= :now
   )
 
 -- fragment: permit_job
--- A row if the job that took `permit` is still running.
+-- A row if the job that took `permit` is still running. `permit.key` is the job's id, and `permit.value` is its claim number.
 select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null
 
 -- fragment: held_queues
@@ -386,7 +398,8 @@ from hop
 where queue is not null
 
 -- fragment: partition_is_idle
--- Whether a partition has no held jobs, no start to remember, no cooldown and no running job.
+-- Whether a partition has no held jobs (`look_at`), no start to remember (`keep_until`), no cooldown (`closed_until`) and no
+-- running job.
 look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now

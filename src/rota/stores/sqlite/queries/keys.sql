@@ -20,7 +20,7 @@ exists (
 )
 
 -- name: lock_holder
--- The same as `holder`: the insert before it took the write lock, so nothing is claimed until the transaction ends.
+-- The same as `holder`. No lock is needed: the preceding insert took the write lock, so no job is claimed until the commit.
 select id || '' from rota_jobs where key = :key and task = :task
 
 -- name: holder

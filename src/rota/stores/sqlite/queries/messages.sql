@@ -2,6 +2,7 @@
 
 -- name: add_links
 -- Store those of a job's links without parents that do not exist: [name, n, outcome, result].
+-- `where true` keeps SQLite from parsing `on conflict` as the condition of a join.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 select :job_id, json_extract(value, '$[0]'), json_extract(value, '$[1]'), false, false, 'counted', json_extract(value, '$[2]'),
        json_extract(value, '$[3]')
@@ -29,6 +30,7 @@ cross join rota_links as l on l.job = j.id and {is_wait}
 select value from json_each(:names)
 
 -- fragment: envelope.value
+-- The fields of the `Envelope` that a link has as its `result`.
 json_extract(result, '$.value')
 
 -- fragment: envelope.posted

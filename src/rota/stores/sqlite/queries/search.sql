@@ -25,9 +25,11 @@ from (
 group by 1
 
 -- fragment: has_pattern
+-- The operator that matches a text against a search pattern.
 glob
 
 -- fragment: has_escape
+-- Whether the arguments or the context have a Unicode escape of JSON, which a pattern would not match as its character.
 (instr(args, '\u') or instr(context, '\u'))
 
 -- fragment: scan_summary
@@ -38,7 +40,7 @@ count(*), min(id), max(id), group_concat(id) filter (where matches)
 printf('%s %s %s %s %s %s %s %s %s', {searched_values})
 
 -- fragment: scan_newest
--- SQLite merges the plain parts of an ordered union, but would sort subqueries.
+-- The parts of this union are plain selects. SQLite merges those in order, but would sort the rows if they were subqueries.
 {older_unfinished}
 union all
 {older_finished}

@@ -1,4 +1,6 @@
 -- SQLite's queries for transfers.
+--
+-- In an insert, `where true` keeps SQLite from parsing the following `on conflict` as the condition of a join.
 
 -- name: dump_ids
 -- The next job ids, with each job's approximate size in characters.

@@ -1,7 +1,7 @@
 -- SQLite's claims that leave some tasks to other workers. `skip` has their names by queue.
 
 -- fragment: max_skipped
--- With more queued jobs than this, a claim no longer steps over those that it skips.
+-- With more queued jobs than this, a claim uses an index by task instead of stepping over the jobs of skipped tasks.
 200
 
 -- fragment: skipped_tasks
@@ -40,13 +40,15 @@ from (
 exists (select 1 from sqlite_master where name = 'rota_jobs_ready_by_task')
 
 -- fragment: has_long_backlog
+-- Whether more than `max_skipped` jobs are queued. The offset avoids counting them all.
 exists (select 1 from rota_jobs where state = 'queued' and worker is null limit 1 offset {max_skipped})
 
 -- fragment: has_unneeded_task_index
 {has_task_index} and not {has_long_backlog}
 
 -- fragment: in_task_index
--- Whether a job is queued. The empty string makes an expression that no other query has, so the index changes no other plan.
+-- Whether a job is queued. This is the condition of the partial index by task. Prepending the empty string makes an expression
+-- that no other query has, so SQLite uses the index for no other query.
 '' || state = 'queued' and worker is null
 
 -- name: task_index_status
@@ -62,7 +64,8 @@ create index if not exists rota_jobs_ready_by_task on rota_jobs (queue, task, pr
 drop index if exists rota_jobs_ready_by_task
 
 -- name: first_by_task
--- Like `first_skipping`, using the index by task. It reads one job of each skipped task.
+-- Like `first_skipping`, using the index by task. It reads one job of each skipped task. `lane` lists each queue's tasks that
+-- have queued jobs, by seeking the next larger task name until there is none.
 with recursive lane (queue, task) as (
     select q.value, (select min(task) from rota_jobs where queue = q.value and {in_task_index}) from json_each(:queues) as q
     union all

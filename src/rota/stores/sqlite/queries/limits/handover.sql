@@ -1,7 +1,8 @@
 -- SQLite's queries for passing on permits and reserving start times.
 
 -- name: holding_partitions
--- Those of these partitions that hold jobs: [name, key, …].
+-- Those of these partitions that hold jobs: [name, key, …]. A partition has a recheck time, `look_at`, only while it holds
+-- jobs.
 select r.name, r.key
 from json_each(:partitions) as o
 cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}

@@ -1,4 +1,15 @@
 -- SQLite's queries for limits and their partitions.
+--
+-- `rota_rooms` has a row for each partition:
+-- - `started_at` is the last start, which counts until `keep_until`.
+-- - `closed_until` is the end of a cooldown.
+-- - `opens_at` is when the partition gains capacity just because time passes.
+-- - `look_at` is when a claim is to recheck the partition's held jobs. It is null if the partition holds none.
+--
+-- A row of `rota_places` has the permits that jobs took together in one partition. `jobs` has each job's claim number by id,
+-- and `taken` is the number of those jobs. A permit counts only while its job runs under that claim.
+--
+-- In an insert, `where true` keeps SQLite from parsing the following `on conflict` as the condition of a join.
 
 -- name: candidates
 -- The jobs with these row ids as they will be once claimed, and the partition that last held each.
@@ -33,8 +44,9 @@ json_extract(o.value, '$[1]')
 json_extract(o.value, '$[2]')
 
 -- name: partition_usage
--- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
--- are counted, and the ids of permit rows without a running job are returned.
+-- The state of these partitions: [name, key, threshold]. `taken` counts all stored permits, including those of jobs that have
+-- ended. Only if `taken` exceeds the threshold does the query count the running jobs, and return the ids of the permit rows
+-- that have no running job. `part` has a row for each partition, and `recorded` has one for each permit row that is examined.
 with part as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
            {asked_partition.threshold} as threshold,

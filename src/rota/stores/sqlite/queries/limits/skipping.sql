@@ -7,13 +7,15 @@
 exists (select 1 from sqlite_master where name = 'rota_jobs_held_by_task')
 
 -- fragment: has_long_held_backlog
+-- Whether more than `max_skipped` jobs are held. The offset avoids counting them all.
 exists (select 1 from rota_jobs where state = 'held' limit 1 offset {max_skipped})
 
 -- fragment: has_unneeded_held_index
 {has_held_index} and not {has_long_held_backlog}
 
 -- fragment: in_held_index
--- Whether a job is held. The empty string makes an expression that no other query has, so the index changes no other plan.
+-- Whether a job is held. This is the condition of the partial index by task. Prepending the empty string makes an expression
+-- that no other query has, so SQLite uses the index for no other query.
 '' || state = 'held'
 
 -- name: held_index_status
