@@ -16,7 +16,7 @@ from rota.stores.sql.queries import PLAIN
 
 _CLAIMS = frozenset({"claim", "claim_merged", "claim_skipping"})
 _PLAIN_CLAIMS = frozenset({"plain_claim", "plain_claim_merged", "plain_claim_status"})
-"""Together, these return the claimed jobs and then one row of `plain_claim_status`."""
+"""The queries of a claim with `plain_only`. Their rows are the claimed jobs, followed by one status row."""
 
 
 class SqlChannel:
@@ -32,6 +32,8 @@ class SqlChannel:
         self.wakes_one = self._connection.wakes_one
         self.reports_commits = database.kind == "sqlite"
         """Whether any commit to the database may end a `wait`."""
+        # The calls of each round trip whose result has not been returned yet, oldest first. An empty list stands for a round
+        # trip that had nothing to send.
         self._pending: deque[list[Call]] = deque()
 
     def post(
@@ -87,6 +89,8 @@ def round_trip_calls(
     """Return the queries of one round trip. There are none if nothing has completed and a read finds nothing to claim.
 
     To avoid deadlocks, every transaction locks the worker first and then the partitions, in sorted order.
+
+    `may_read` is false if the claim will be sent later, so that a read now cannot show whether it will find a job.
     """
     calls = rows.locked_completion_calls(worker, completions, now)
     if request is not None and request.handover is not None:
@@ -95,11 +99,14 @@ def round_trip_calls(
     elif releases := rows.release_permits_calls(completions, now):
         calls += releases
         if request is not None:
+            # `worker_exists` locks the worker, which has to happen before the partitions are locked.
             calls.insert(0, ("worker_exists", {"worker": worker}))
+    # `put_back` requeues jobs, for which workers have to be woken.
     if any(query == "put_back" for query, _ in calls):
         calls.append(rows.wake_call(completions, now))
     if completions:
         calls.append(("links_pending", {}))
+    # The built-in stores claim nothing for a request that has `ample`.
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
         checks_first = may_read and not calls and database.reads_before_locking
         query, params = rows.claim_call(request, now, database.scans_dead_rows)
@@ -139,6 +146,7 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
         elif query == "links_pending":
             promote = bool(result)
     if plain:
+        # The last row is the status. The rows before it are the claimed jobs.
         needs_admit, next_in = plain.pop()
         return FinishResult(frozenset(counted), rows.claimed(plain), permits, promote, bool(needs_admit), next_in)
     return FinishResult(frozenset(counted), claimed, permits, promote)

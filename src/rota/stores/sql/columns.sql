@@ -1,4 +1,15 @@
 -- The column lists and expressions that the queries of every database share.
+--
+-- `{new.FIELD}` is a field of the `NewJob` that is being inserted. A fragment `LIST.FIELD` replaces the plain column of that
+-- field in `{LIST_columns}`; see queries.py.
+--
+-- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
+-- attempts used.
+--
+-- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
+-- `(select true from ...) is null` is like `not exists`.
+--
+-- `(select :now)` lets Postgres evaluate the time once for the whole statement.
 
 -- fragment: job_state
 case when worker is null then state else 'running' end
@@ -64,6 +75,7 @@ worker = :worker, claim = claim + 1, claimed_at = (select :now), key = case when
 
 -- fragment: own_due
 -- The due time that a job would have if it did not wait for other jobs.
+-- A job that waits for other jobs or for a signal can be due `:never`. `not_before` then has its own due time.
 case when (waits > 0 or listening) and due = :never then coalesce(not_before, created_at) else due end
 
 -- fragment: is_halted
@@ -71,8 +83,10 @@ case when (waits > 0 or listening) and due = :never then coalesce(not_before, cr
 halt and state = 'failed'
 
 -- fragment: requeue_finished
--- A halted job returns to its place, where its successor's link is still open. A debounced job takes its key again, unless
--- another job of that key is unfinished.
+-- Copies finished jobs back to rota_jobs for a retry. A halted job returns to its place in its sequence, where the link from
+-- its successor is still open. A debounced job takes its key again. It is left out if another job of that key is unfinished, or
+-- if a later call has made its arguments stale (`outdated`). Among debounced jobs of one key, the newest is inserted first and
+-- so gets the key.
 insert into rota_jobs ({requeued_columns}, due, state, created_at, claim, excused, reason, version, sequence, ticket, awaited,
                        key, debounce_key)
 select {requeued_columns}, :now, 'queued', created_at, claim, claim, reason, version, case when {is_halted} then sequence end,
@@ -84,7 +98,7 @@ order by case when debounce_key is not null then created_at end desc, id
 on conflict do nothing
 
 -- fragment: history_columns
--- What is stored of a job that finishes: first the `copied_values`, and then six columns about its end.
+-- What is stored of a job that finishes: first the columns for `copied_values`, and then six columns that describe its end.
 {kept_columns}, ticket, state, due, finished_at, took, result, reason
 
 -- fragment: copied_values

@@ -16,7 +16,7 @@ T = TypeVar("T")
 
 
 Run = Callable[[str, Params], list[Row]]
-"""Runs a named query inside the current transaction."""
+"""Runs a named query inside the current transaction, and returns its rows."""
 
 
 Send = Callable[[Sequence[Call]], list[list[Row]]]
@@ -24,7 +24,7 @@ Send = Callable[[Sequence[Call]], list[list[Row]]]
 
 
 def run_steps(run: Run, steps: Steps[T]) -> T:
-    """Run each query that `steps` yields, and return the generator's result."""
+    """Run each query that `steps` yields, send the rows back into the generator, and return the generator's result."""
     try:
         call = next(steps)
         while True:
@@ -92,24 +92,25 @@ class Database(Protocol):
         ...
 
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
-        """Run `func` in a transaction. It may be retried, so it must have no other side effects.
+        """Run `func` in a transaction. The transaction may be retried, so `func` must have no other side effects.
 
-        With `index_scans`, its queries use indexes whatever the planner's statistics say.
+        With `index_scans`, the queries use indexes whatever the planner's statistics say.
         """
         ...
 
     def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
         """Like `transaction`, for rescuing the jobs of workers that may be frozen while they hold row locks.
 
-        If it can, the database aborts long-stalled transactions. It returns no jobs rather than wait for the others, because
-        the caller has its own lease to renew.
+        If it can, the database aborts transactions that have stalled for long. If another transaction is still in the way, this
+        method returns no jobs rather than wait, because the caller has its own lease to renew.
         """
         ...
 
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
         """Like `transaction`, for frequent work that needs only index scans.
 
-        `func` gets two senders, of which the second also commits. A power failure may undo the whole transaction.
+        `func` gets two functions, `send` and `commit`. Both send queries, and `commit` then commits the transaction. A power
+        failure may undo the whole transaction.
         """
         ...
 
@@ -134,7 +135,7 @@ class Database(Protocol):
     def connect(self) -> Connection: ...
 
     def key_values(self) -> KeyValues:
-        """Create their table if it is missing."""
+        """Return the store of keys and values, and create its table if that is missing."""
         ...
 
     def watch(self) -> JobWatch: ...

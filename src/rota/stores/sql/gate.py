@@ -14,15 +14,17 @@ def require_steps(gate: Gate) -> Steps[None]:
     [[needs]] = yield "needs", {}
     if needs < gate.schema:
         yield "record_needs", {"needs": gate.schema}
+        # With `alive_at=0`, workers whose leases have expired are shut out too.
         yield from shut_out_steps(gate, alive_at=0)
 
 
 def shut_out_steps(gate: Gate, alive_at: Micros | None = None) -> Steps[None]:
-    """Keep the workers that are too old from claiming before their next heartbeat tells them.
+    """Stop the workers that are too old for the gate from claiming, without waiting for their next heartbeat.
 
-    Those whose leases expired before `alive_at`, by default now, are left to the next rescue.
+    A worker whose lease expired before `alive_at` (by default now) is left to the next rescue.
     """
-    # Renaming waits for claims in progress, so only a second statement sees which workers have jobs.
+    # `suspend_outdated` renames the workers, and waits for their claims in progress. Only a second statement can see the jobs
+    # of those claims, and so which workers have jobs.
     suspended = yield "suspend_outdated", {"needs": gate.schema, "trouble": _TROUBLE, "now": alive_at}
     if suspended:
         yield "expire_outdated", {}

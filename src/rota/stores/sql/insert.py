@@ -1,4 +1,8 @@
-"""Inserts jobs, and resolves conflicts on their ids and unique keys."""
+"""Inserts jobs, and resolves conflicts on their ids and unique keys.
+
+A function that returns `Steps` is a generator: it yields each query and receives the query's rows. The same code can therefore
+run on the store's connection and on the caller's. The parameter `lock` is true in the caller's transaction.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +53,10 @@ def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
 
 
 def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-    """Insert jobs of which some belong to requests. Their keys are taken first, and once for all chunks."""
+    """Insert jobs of which some belong to requests with an idempotency key.
+
+    The keys of the requests are taken first, and once for all chunks.
+    """
 
     def add_all(free: Sequence[NewJob]) -> list[Inserted]:
         linker = Linker(now)
@@ -61,7 +68,7 @@ def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[I
 
 
 def add_detached(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-    """Like `add`, for jobs from the caller's own `Linker`."""
+    """Like `add`, for jobs whose links the calling function has already taken off with its own `Linker`."""
     return run_steps(run, _add_with_options(jobs, now, lock=False))
 
 
@@ -73,8 +80,8 @@ def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> lis
 def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
     """Insert all jobs or none inside the caller's transaction, which may commit even if this raises.
 
-    A waiting job that is joined through a `key_waiting` key cannot be claimed until that transaction ends, so it sees the
-    transaction's changes.
+    A new job with `key_waiting` may find a waiting job that already has its key. That waiting job cannot be claimed until the
+    caller's transaction ends, so it sees the transaction's changes when it runs.
     """
     chunks = chunked(jobs)
     first = next(chunks, [])
@@ -94,6 +101,7 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
         inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now)
         yield from linker.steps(inserted, callers=True)
         return inserted
+    # `mark` sets the savepoint, `back_to_mark` rolls back to it, and `unmark` releases it.
     yield "mark", {}
     try:
         results: list[Inserted] = []
@@ -108,6 +116,7 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
 
 
 def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
+    """Insert one chunk in the caller's transaction, and return the results in the order of `jobs`."""
     if len(jobs) == 1 and not has_options(jobs[0]):
         added = yield "insert_one", rows.job_params(jobs[0], now)
         if added:
@@ -121,6 +130,7 @@ def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[lis
 
 
 def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool) -> Steps[list[Inserted]]:
+    """Insert jobs that may have lasting keys (`key_for`) or be debounced."""
     if not any(map(has_options, jobs)):
         return (yield from add_steps(jobs, now, lock=lock))
     if any(job.key_for is not None for job in jobs):
@@ -137,7 +147,8 @@ def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> St
             results += yield from add_steps([first, *rest], now, lock=lock)
             continue
         results.append((yield from _debounce(first, 1, now, lock)))
-        if rest:  # only the last of consecutive calls leaves a trace
+        # Each call overwrites the one before it, so only the last of the remaining calls needs to be written.
+        if rest:
             last = yield from _debounce(rest[-1], len(rest), now, lock)
             results += [Inserted(last.id, existed=True)] * len(rest)
     return results
@@ -148,13 +159,17 @@ def _debounce_key(job: NewJob) -> tuple[str, str | None] | None:
 
 
 def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[Inserted]:
-    """Overwrite the waiting job that has this job's key, or else insert the job. It is the last of `calls` calls."""
+    """Overwrite the waiting job that has this job's key, or else insert the job.
+
+    `job` is the last of `calls` consecutive calls with that key.
+    """
     while True:
         holder = yield from replace_steps(job, calls, now, callers=lock)
         if holder is not None:
             return Inserted(holder, existed=True)
         [inserted] = yield from add_steps([job], now)
-        if not inserted.existed:  # otherwise a concurrent call took the key first
+        # If the job existed, a concurrent call took the key first. The next pass of the loop overwrites that call's job.
+        if not inserted.existed:
             yield from follow_predecessor_steps(job, now, callers=lock)
             return inserted
 
@@ -167,6 +182,7 @@ def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False)
     try:
         return (yield from resolve_skipped_steps(jobs, now, lock=lock))
     except IdCollision:
+        # Delete the jobs that were added, so that the insert is all or nothing.
         # The caller's transaction may still commit. A savepoint would cost every batch two more round trips.
         if added:
             yield "undo_insert", {"many": added, "jobs": added_ids}
@@ -176,8 +192,8 @@ def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False)
 def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
     """Return the results for jobs of which an insert skipped some, because their id or their key was taken.
 
-    Raises `IdCollision` if an id belongs to a different job. If the job that was in the way has gone since, the skipped job
-    is inserted after all. With `lock`, a waiting job that a `key_waiting` job joins is locked against claims.
+    Raises `IdCollision` if an id belongs to a different job. If the job that was in the way has gone since, the skipped job is
+    inserted after all. With `lock`, if a skipped job has `key_waiting`, the job that has its key is locked against claims.
     """
     check_repeats(jobs, {})
     stored = yield "compare", {"jobs": rows.as_json([(job.id, *identity(job)) for job in jobs])}

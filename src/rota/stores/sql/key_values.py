@@ -18,7 +18,10 @@ _UPSERT = (
 
 
 class SqlKeyValues:
-    """`run` executes a statement with a `?` for each further argument, and returns its rows."""
+    """Stores keys and values with an expiry time, which is in Unix seconds, or infinite.
+
+    `run(statement, *values)` executes a statement that has a `?` for each value, and returns its rows.
+    """
 
     def __init__(self, run: Callable[..., list[Any]]) -> None:
         self._run = run
@@ -37,6 +40,7 @@ class SqlKeyValues:
         self._write(key, value, keep)
 
     def add(self, key: str, value: bytes, keep: float) -> bool:
+        # An existing key is overwritten only if it has expired. A row is returned only if the value was written.
         return bool(self._write(key, value, keep, " where old.expires <= ? returning 1", time.time()))
 
     def delete(self, key: str) -> None:
@@ -74,7 +78,8 @@ class SqlKeyValues:
         if now - self._swept_at > _SWEEP_INTERVAL:
             self._swept_at = now
             self._run("delete from rota_celery where expires <= ?", now)
-        count = int(value) if len(value) < 19 and value.isdigit() else None  # as on Redis, a number can be incremented
+        # As on Redis, a value that is a number can be incremented. Up to 18 digits always fit into a bigint.
+        count = int(value) if len(value) < 19 and value.isdigit() else None
         expires = math.inf if keep is None else now + keep
         return self._run(_UPSERT + clauses, key, value, count, expires, *params)
 

@@ -31,7 +31,7 @@ _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CONCURRENT_INDEX = re.compile(r"^create index concurrently (\w+)\s+on (\w+)[^;]*;", re.MULTILINE)
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
 _DROP_TRIGGER = re.compile(r"drop trigger (\w+)$")
-"""Only for a trigger that the script creates again."""
+"""Matches the drop of a trigger. A script may drop only a trigger that it creates again."""
 _FUNCTION = re.compile(
     r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
 )
@@ -46,7 +46,7 @@ _MODIFY_TABLE = re.compile(r"(?:alter table|drop table|update|delete from|insert
 _DEFINE_TABLE = re.compile(r"(?:create (?:unlogged )?|alter |drop )table (\w+)")
 _CREATE_FUNCTION = re.compile(r"create function (\w+)")
 _RENAMED = {"rota_slots_closed": "rota_slots"}
-"""The tables that a script creates under one name and gives another."""
+"""The final name of each table that a script creates under another name and then renames."""
 
 
 class ConcurrentIndex(NamedTuple):
@@ -59,12 +59,12 @@ class ConcurrentIndex(NamedTuple):
 
     @property
     def step(self) -> str:
-        """Its name among the names of migrations."""
+        """The name under which building this index is listed among the migrations."""
         return f"{self.version:04}_index_{self.name}"
 
     @property
     def blocking(self) -> str:
-        """The statement for a table that was created in the same transaction."""
+        """The statement without `concurrently`, for a table that was created in the same transaction."""
         return self.statement.replace(" concurrently", "", 1)
 
 
@@ -78,6 +78,7 @@ def concurrent_indexes(dialect: str) -> list[ConcurrentIndex]:
 
 
 def _transactional(text: str) -> str:
+    """Return a script without its `create index concurrently` statements, which cannot run in a transaction."""
     return _CONCURRENT_INDEX.sub("", text)
 
 
@@ -105,7 +106,10 @@ def functions(dialect: str) -> list[str]:
 
 
 def dropped_tables(run: Run, dialect: str) -> list[str]:
-    """Return the tables that are missing although their migration has run. A newer Rota may have dropped one on purpose."""
+    """Return the tables that are missing although their migration has run.
+
+    The list is empty if a newer Rota has migrated the store, because that release may have dropped a table on purpose.
+    """
     version = _stored_version(run)
     existing = _existing_tables(run)
     if version > newest(dialect):
@@ -118,12 +122,13 @@ def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> lis
     dropped = dropped_tables(run, dialect)
     if not dropped:
         return []
+    # Collect the statements of all migrations that have run. Of a trigger that was replaced, keep only the last version.
     statements: list[str] = []
     for statement in _statements(dialect, _stored_version(run)):
         if replaced := _DROP_TRIGGER.match(statement):
             statements = [each for each in statements if not each.startswith(f"create trigger {replaced[1]} ")]
         statements.append(statement)
-    # SQLite renames a table only once no trigger refers to a missing one.
+    # Renamed tables come last: SQLite renames a table only once no trigger refers to a missing table.
     for name in sorted(dropped, key=lambda name: name in _RENAMED.values()):
         for statement in statements:
             match = _DEFINE_TABLE.match(statement) or _CREATE_INDEX.match(statement) or _CREATE_TRIGGER.match(statement)
@@ -151,6 +156,7 @@ def compatibility(name: str, text: str) -> tuple[bool, str]:
     """Return whether older processes can keep running after this migration, and the remark in its first line."""
     header = _COMPATIBILITY.match(text)
     assert header is not None, f"the first line of {name} does not state whether older processes can keep running"
+    # The migration that has the last release's schema version counts as incompatible, whatever its first line says.
     if name.startswith(f"{LAST_RELEASE.schema:04}_"):
         return False, "only those of the last release can run beside this one"
     return header["effect"] == "go on", header["remark"] or ""
@@ -180,7 +186,10 @@ def check(needed: int, dialect: str) -> None:
 
 
 def mismatch_error(run: Run | None, dialect: str, where: str) -> SchemaMismatch:
-    """Return the error for outdated or missing tables (`run` is `None`) that this process may not migrate."""
+    """Return the error for outdated or missing tables that this process may not migrate.
+
+    `run` is `None` if there are no tables.
+    """
     found = 0 if run is None else _stored_version(run)
     problem = f"have version {found}, and this Rota uses {newest(dialect)}" if found else "do not exist"
     return SchemaMismatch(f"in {where} the store's tables {problem}: run `rota migrate` as a user who may change them")
@@ -192,6 +201,7 @@ def script(dialect: str) -> list[tuple[str, str]]:
     for version, name, text in queries.migrations(dialect):
         record = f"insert into rota_migrations (version, name, applied_at) values ({version}, '{name}', 0);"  # noqa: S608  # no user input
         steps.append((name, f"{_transactional(text).strip()}\n\n{record}"))
+    # The last migration also records the lowest schema version that a process must support.
     last, text = steps.pop()
     record = queries.load(dialect)["record_needs"].replace(":needs", str(required_version(dialect)))
     steps.append((last, f"{text}\n\n{record};"))
@@ -210,6 +220,7 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
         dropped = dropped_tables(run, dialect)
         if dialect == "sqlite":
             describe = partial(_sqlite_locks, existing=_existing_tables(run))
+    # `True`: older processes can keep running after a table is restored.
     steps = [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped]
     for version, name, text in queries.migrations(dialect):
         if version > found:
@@ -233,6 +244,7 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
     if not found:
+        # The tables were created in this transaction, so building their indexes here blocks nobody.
         for index in concurrent_indexes(dialect):
             script(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
@@ -297,7 +309,10 @@ def _scanned_tables(statements: Iterable[str]) -> dict[str, str]:
 
 
 def locked_tables(dialect: str, after: int) -> dict[str, bool]:
-    """Return the existing tables whose writes the scripts after this version block, and for each whether reads are too."""
+    """Return the existing tables whose writes are blocked by the scripts after the version `after`.
+
+    The value for each table is whether its reads are blocked too.
+    """
     new: set[str] = set()
     locked: dict[str, bool] = {}
     for version, _, text in queries.migrations(dialect):

@@ -8,7 +8,10 @@ from rota._utils.clock import Micros
 
 
 class End(Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
-    """Sent as a JSON array without its trailing defaults. In a query, `{end.FIELD}` is the index of a field."""
+    """An outcome that is sent as a JSON array without its trailing defaults.
+
+    In a query, `{end.FIELD}` is the index of a field in that array.
+    """
 
     claim: int
     took: Micros = 0
@@ -17,19 +20,21 @@ class End(Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
     state: str | None = None
     """The final state of the job."""
     outcome: str | None = None
-    """The outcome in the record of the attempt, to which the next three fields belong too."""
+    """The outcome in the attempt's record. `error_type`, `message` and `trace` go into that record too."""
     error_type: str | None = None
     message: str | None = None
     trace: str | None = None
     only_halting: bool | None = None
-    """Set if a failed job is kept only if it halts its sequence, which only the store knows."""
+    """Set for a failed job that is not to be kept, unless it halts its sequence. Only the store knows whether it does."""
     wait: Micros | None = None
     """The delay of a job that is requeued. Without one, it keeps its due time."""
     excused: int | None = None
+    """1 if this claim does not count as an attempt."""
     looks: int | None = None
+    """How many times in a row the job has been released because its task was unknown."""
     parked: bool | None = None
     keeps_start: bool | None = None
     listens: bool | None = None
     own_wait: Micros | None = None
-    """The part of `wait` that is not `Completion.slack`, if there is any."""
+    """`wait` without `Completion.slack`. It is set only if the completion has a slack."""
     cause: str | None = None

@@ -11,7 +11,11 @@ from rota.stores.sql.steps import save
 
 
 class SqlReader:
-    """Reads jobs and links. `suffix` selects the queries: none, `queries.PREVIEW` or, only for `get`, `queries.DETAIL`."""
+    """Reads jobs and links.
+
+    `suffix` is added to the names of the queries. Without one, values are read whole. With `queries.PREVIEW`, only their
+    beginning is read. `queries.DETAIL` reads a longer beginning, and works only for `get`.
+    """
 
     def __init__(self, database: Database, suffix: str = "") -> None:
         self._database = database
@@ -35,6 +39,7 @@ class SqlReader:
         return [rows.listed_job(row) for row in found]
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
+        # Links are ordered by name and number, and numbers begin at 0. So this position lies before the first wanted link.
         before_first = (name or "", -1)
         start_name, start_number = max(after, before_first) if after else before_first
         if name is not None and start_name != name:  # `after` is past the links with this name

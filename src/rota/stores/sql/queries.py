@@ -24,9 +24,9 @@ from rota.stores.shared.package_files import package_files
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
-"""Ends the name of a query's second form on Postgres, in which fragments with this ending replace those without it."""
+"""Ends the name of a query's second form on Postgres. In that form, `{X}` stands for the fragment `X_in_ranges`, if any."""
 AMONG_HELD = "_among_held"
-"""Ends the name of a query in which fragments with this ending replace those without it."""
+"""Ends the name of a query over held jobs. In such a query, `{X}` stands for the fragment `X_among_held`, if any."""
 PREVIEW = "_preview"
 """Ends the name of the second form of the queries in `_PREVIEWED`, which reads only the beginning of large values."""
 DETAIL = "_detail"
@@ -40,6 +40,7 @@ _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"\n\s*--.*")
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
 _ABSENT: dict[object, str] = {int: "cast(null as bigint)", bool: "false"}
+"""By type, what is selected for a field that a table has no column for. Any other type gets a null text."""
 _CASTS: dict[object, str] = {int: "::bigint", bool: "::boolean"}
 _STORES = Path(__file__).parents[1]
 
@@ -64,6 +65,7 @@ def load(dialect: str) -> Mapping[str, str]:
     written = {name: text for kind, name, text in sections if kind == "name"}
     written |= _plain_claims(written)
     texts = {name: expand(text, _fragment_suffix(name)) for name, text in written.items()}
+    # A preview reads one character more than is shown, so that a reader can see that the value was cut.
     for name in _PREVIEWED:
         texts[name + PREVIEW] = expand(written[name], PREVIEW).replace(":preview", str(PREVIEW_LENGTH + 1))
     texts["get" + DETAIL] = expand(written["get"], PREVIEW).replace(":preview", str(DETAIL_LENGTH + 1))
@@ -75,8 +77,10 @@ def load(dialect: str) -> Mapping[str, str]:
             form = expand(text, IN_RANGES)
             if form != texts[name]:
                 in_ranges[name + IN_RANGES] = form
-        texts = in_ranges | texts  # a form that is written out wins
-    # On a caller's connection, Postgres plans a query with an array anew each time, which costs as much as running it.
+        # If a file has a query with the same name as a generated form, the file's query wins.
+        texts = in_ranges | texts
+    # `succeed_one` is `succeed` for a single id. On a caller's connection, Postgres plans a query with an array parameter anew
+    # each time, which costs as much as running the query.
     texts["succeed_one"] = texts["succeed"].replace("id in :ids", "id = :job_id")
     return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
 
@@ -114,7 +118,11 @@ def _fragment_suffix(query: str) -> str:
 
 
 def _lists(written: Mapping[str, str]) -> dict[str, str]:
-    """Return the fragments that list a job's fields. A field that needs more than a copy is left to the queries."""
+    """Return the fragments that list a job's fields. A field that needs more than a copy is left to the queries.
+
+    Each list has four forms. `{LIST_columns}` has the columns, and `{j.LIST_columns}` has the columns of the table `j`.
+    `{new.LIST_columns}` and `{row.LIST_columns}` read the same fields from a job that was sent as JSON.
+    """
     hints = get_type_hints(JobRow)
 
     def read(table: Is) -> dict[str, str]:
@@ -171,6 +179,7 @@ def _field_fragments(dialect: str) -> dict[str, str]:
 
 def _sections(text: str) -> list[tuple[str, str, str]]:
     """Return the kind, name and text of each query and fragment, without comments."""
+    # The split returns the file's header, and then three pieces for each section.
     _, *pieces = _NAMED.split(text)
     kinds, names, bodies = pieces[::3], pieces[1::3], pieces[2::3]
     return list(zip(kinds, names, map(_without_comments, bodies), strict=True))

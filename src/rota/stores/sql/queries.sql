@@ -16,6 +16,9 @@
 --
 -- Queries that run on the caller's connection are passed by name to the public `Dialect` protocol, so their names and
 -- parameters must not change: see insert.py and transactional.py, and `find`.
+--
+-- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
+-- attempts used. `losses` counts the attempts that were lost with their worker, and `spared` the failures that cost no attempt.
 
 -- name: version
 -- The latest migration that has run.
@@ -26,7 +29,8 @@ select max(version) from rota_migrations
 select needs from rota_migrations order by version desc limit 1
 
 -- name: record_needs
--- Store that version with the latest migration. It never decreases, because the use of a feature may have raised it.
+-- Store the lowest schema version that a process must support, in the row of the latest migration. The value never decreases,
+-- because the use of a feature may have raised it.
 update rota_migrations
 set needs = (select max(needs) from (select needs from rota_migrations union all select :needs) as required)
 where version = (select max(version) from rota_migrations)
@@ -71,8 +75,11 @@ where id in :ids
 update rota_history set cancelled_by = :cause where id in :ids
 
 -- name: requeue
--- Requeue these running jobs. The attempt counts as lost unless it is excused. A job whose start is recorded no longer expires.
--- An older process resets the attempts without the losses, so those are capped. `number` is 1 if the job is spared.
+-- Requeue these running jobs. `:excuse` is 1 if the claim uses no attempt, and 0 if it counts as a lost attempt. `:number` is 1
+-- if the job is spared, and otherwise 0. A job whose start is recorded no longer expires.
+--
+-- The stored `losses` are first capped at the number of earlier attempts, because an older process resets a job's attempts
+-- without resetting its losses.
 update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
     losses = case when losses < claim - excused then losses else claim - excused - 1 end + 1 - :excuse,
@@ -93,8 +100,8 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- When the next scheduled job is due, when the next waiting job expires, whether links are to be settled, the next stored run,
--- and whether the caller must set a timer for the first two.
+-- One row: when the next scheduled job is due, when the next waiting job expires, the current time, whether links are to be
+-- settled, when the next run of a stored schedule is due, and whether the caller must set a timer for the first two times.
 select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers})
 
 -- name: lock_expired
@@ -103,6 +110,7 @@ select id, queue, task from rota_jobs where expires_at <= :now and worker is nul
 
 -- fragment: queued_queues
 -- The names of the queues that have queued jobs, found with a skip scan of the index.
+-- Each step of `hop` looks up the next greater name, so the jobs of a queue are not read.
 with recursive hop (name) as (
     select (select min(queue) from rota_jobs where state = 'queued')
     union all
@@ -117,11 +125,11 @@ union all
 select {finished_columns} from rota_history where id in :ids
 
 -- name: attempts
--- The attempts of a job that did not succeed, oldest first.
+-- A job's attempts, oldest first. Only the attempts that did not succeed have a record.
 select {attempt_columns} from rota_attempts where job in :ids order by claim
 
 -- name: last_attempts
--- The last attempts of a job that did not succeed, newest first, each with the number of them all.
+-- A job's last recorded attempts, newest first. Each row ends in the number of all the job's recorded attempts.
 select {attempt_columns}, (select count(*) from rota_attempts where job in :ids)
 from rota_attempts where job in :ids order by claim desc limit :limit
 
@@ -186,8 +194,14 @@ release savepoint rota_mark
 rollback to savepoint rota_mark
 
 -- name: maintenance_due
--- Five flags. The first is whether a partition's recheck is over two minutes ahead. Claims set at most one minute, so the clock
--- was set back. The others are whether a schedule or a lasting key has expired, and whether SQLite has either index to drop.
+-- Five flags:
+--
+-- 1: whether a partition's recheck is over two minutes ahead. That means that the clock was set back, because claims set a
+-- recheck at most one minute ahead.
+--
+-- 2 and 3: whether a schedule has expired, and whether a lasting key has.
+--
+-- 4 and 5: whether the task index and the held index can be dropped. Only SQLite overrides these two fragments.
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
@@ -213,6 +227,7 @@ set priority = coalesce(:priority, priority),
     not_before = case when {waits_for_links} then coalesce({edited_due}, not_before) end,
     state = case
         when {waits_for_links} then state
+        -- The job is scheduled if the new time is in the future. Without a new time, a scheduled job stays scheduled.
         when coalesce(:run_at - :now, :delay, case when state = 'scheduled' then 1 else 0 end) > 0 then 'scheduled'
         else 'queued'
     end,
@@ -236,9 +251,10 @@ group by queue, task, state
 having sum(jobs) <> 0
 
 -- name: set_arguments
--- Replace the arguments of a job that did not succeed, unless someone else has changed them.
+-- Replace the arguments of a finished job that did not succeed, unless someone else has changed them. A repeated call finds the
+-- new arguments, and returns the id too.
 update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
 
 -- fragment: kept_attempts
--- Snoozes and releases before this many latest attempts are deleted.
+-- The number of a job's latest attempts whose records are all kept. Older records of snoozes and releases are deleted.
 100

@@ -44,6 +44,7 @@ from rota.stores.sql.outcomes import End
 
 _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
+"""Returns all fields of a new job except its id and its arguments."""
 _fits_insert_alike = has_only(*BASIC_FIELDS, "key_waiting", "context")
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
@@ -58,6 +59,7 @@ _HINTS = {name: (*get_args(hint), hint)[0] for name, hint in get_type_hints(JobR
 """The type of each field of `JobRow`, without `None`."""
 _STATE, _HELD_BY = (JobRow.__struct_fields__.index(name) for name in ("state", "held_by"))
 _FLAGS = [at for at, hint in enumerate(_HINTS.values()) if hint is bool]
+"""The positions of the boolean fields, which SQLite returns as integers."""
 _NUMERIC_FIELDS = [name for name, hint in _HINTS.items() if hint is int]
 _numbers = attrgetter(*_NUMERIC_FIELDS)
 _NO_ID = "00000000-0000-0000-0000-000000000000"
@@ -67,7 +69,8 @@ def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
     if len(set(map(_options, jobs))) == 1 and _fits_insert_alike(jobs[0]):
         args = {job.id: job.args for job in jobs}
-        if len(args) == len(jobs):  # with a repeated id the first job must win, and the dict keeps the last
+        # If an id is repeated, the first job with that id must win. The dict has kept the last, so it cannot be used then.
+        if len(args) == len(jobs):
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
     return "insert", {"jobs": as_json([astuple(job) for job in jobs]), "now": now}
 
@@ -158,7 +161,7 @@ def claimed(rows: Iterable[Row]) -> list[Claimed]:
 
 
 def locked_completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
-    """Like `completion_calls`, for the store's own connections.
+    """Like `completion_calls`, for the store's own connections, and with the queries for the charges.
 
     If several queries are needed, all jobs are locked first. Locking them query by query could deadlock with a bulk change.
     """
@@ -172,9 +175,10 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
 
 
 def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()) -> list[Call]:
-    """Return the queries for the completions' charges, to run before their outcomes. `done` are known to have succeeded.
+    """Return the queries for the completions' charges, to run before the queries for their outcomes.
 
-    The queries lock every partition that the transaction will write, to keep the lock order.
+    `done` has the ids of the jobs that are known to have succeeded. The queries lock every partition that the transaction will
+    write, to keep the lock order.
     """
     # An entry names its job only if the query has to check that the claim is current.
     entries = [
@@ -193,7 +197,12 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
 
 
 def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
-    """Return the queries that record these outcomes. Each returns the ids of the jobs whose claim was still current."""
+    """Return the queries that record these outcomes. Each returns the ids of the jobs whose claim was still current.
+
+    The outcomes are sorted into four queries. `succeed` and `fail` move jobs to the history, and `fail` also takes cancelled
+    jobs. `drop` deletes the finished jobs that are not kept, and `put_back` requeues jobs. The followers of a dropped job still
+    need its outcome, which is in `dropped_outcomes` unless the job succeeded with neither a result nor a reason.
+    """
     succeed: dict[str, End] = {}
     fail: dict[str, End] = {}
     drop: dict[str, End] = {}
@@ -213,6 +222,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 if completion.keep:
                     fail[id] = end
                 else:
+                    # Both queries get the job: `fail` keeps it if it halts its sequence, and otherwise `drop` deletes it.
                     fail[id] = replace(end, only_halting=True)
                     drop[id] = End(claim)
                     dropped_outcomes[id] = End(claim, state="failed", reason=end.reason)
@@ -242,6 +252,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)
+        # Only a requeued item of a batch has a slack, which is added to its wait.
         if completion.slack:
             own = requeue[id].wait or 0
             requeue[id] = replace(requeue[id], wait=own + completion.slack, own_wait=own)
@@ -256,7 +267,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
 
 
 def _continuation_calls(worker: str, job: str, claim: int, continuation: Continuation) -> list[Call]:
-    """Return the queries that come before the outcome of a job that continues as new. The first locks the job."""
+    """Return the queries that come before the outcome of a job that continues as new. The first query locks the job."""
     own = {"job_id": job, "worker": worker, "number": claim}
     names = {"names": list(continuation.names), "kept_names": [old for old, _ in continuation.signals]}
     calls: list[Call] = [
@@ -274,7 +285,10 @@ def _continuation_calls(worker: str, job: str, claim: int, continuation: Continu
 
 
 def wake_call(completions: Sequence[Completion], now: Micros | None) -> Call:
-    """Return the query that wakes workers for requeued jobs. A released job wakes all, as few may know its task."""
+    """Return the query that wakes workers for requeued jobs.
+
+    A released job wakes all workers, because only a few of them may know its task.
+    """
     if any(isinstance(each.outcome, Released) for each in completions):
         return "notify", {}
     return "wake_for_requeued", {
@@ -294,7 +308,9 @@ def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]
 def release_permits_calls(completions: Sequence[Completion], now: Micros | None) -> list[Call]:
     """Return the queries that mark partitions for a recheck and start cooldowns, to run after the completions.
 
-    Each query locks the partitions that it writes. If there are cooldowns as well, all are locked first, in sorted order.
+    A completion's `places` are the partitions in which its job had permits, and its `closes` are the partitions that begin a
+    cooldown. Each query locks the partitions that it writes. If there are cooldowns, one more query first locks the partitions
+    of both kinds, in sorted order.
     """
     limited = [completion for completion in completions if completion.places or completion.closes]
     freed = {partition for completion in limited for partition in completion.places}
@@ -312,7 +328,10 @@ def release_permits_calls(completions: Sequence[Completion], now: Micros | None)
 
 
 def report_params(worker: str, running: Iterable[Report], *, shielded: bool = False) -> Params:
-    """Return the parameters that store the progress of running jobs."""
+    """Return the parameters that store the progress of running jobs.
+
+    On Postgres, the query skips a shielded job unless `shielded` is true.
+    """
     by_id = {report.id: (report.claim, report.progress) for report in running if report.progress is not None}
     return {"worker": worker, "shielded": shielded, "ids": list(by_id), "reports": as_json(by_id)}
 
@@ -333,7 +352,10 @@ def find_params(where: Filter, limit: int, before: str | None) -> Params:
 
 
 def job(row: Row) -> JobRow:
-    """Convert `unfinished_columns` or `finished_columns`: the fields in their order, and the key for `held_by`."""
+    """Convert a row of `unfinished_columns` or `finished_columns`.
+
+    The row has the fields of `JobRow` in their order, with only the limit's name for `held_by`. The partition's key comes last.
+    """
     *fields, held_key = row
     if len(fields) != len(_HINTS):
         raise ValueError(f"a job's row has {len(row)} columns instead of {len(_HINTS) + 1}")
@@ -346,7 +368,7 @@ def job(row: Row) -> JobRow:
 
 
 def listed_job(row: Row) -> JobRow:
-    """Convert a job's row that may be corrupt, as `number` does."""
+    """Convert a job's row that may be corrupt. Text in a numeric column reads as 0, as in `number`."""
     found = job(row)
     if {str, bytes}.isdisjoint(map(type, _numbers(found))):
         return found
@@ -354,7 +376,10 @@ def listed_job(row: Row) -> JobRow:
 
 
 def number(value: Any) -> Any:
-    """Return a numeric column's value. SQLite also stores text there, which reads as 0, so that one row breaks no listing."""
+    """Return a numeric column's value.
+
+    SQLite can store text in such a column. Text reads as 0, so that one corrupt row does not break a whole listing.
+    """
     return 0 if isinstance(value, str | bytes) else value
 
 
@@ -434,6 +459,7 @@ def as_json(value: object) -> str:
 
 
 def _batch(worker: str, completions: Mapping[str, object], now: Micros | None) -> Params:
+    """Return the parameters of a query that takes one entry for each job, by id."""
     return {"worker": worker, "ids": list(completions), "ends": as_json(completions), "now": now}
 
 

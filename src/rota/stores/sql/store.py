@@ -177,7 +177,10 @@ class SqlStore(
         return self._promote(limit, now, self._database.idle_channel)
 
     def _promote(self, limit: int, now: Micros | None, claimant: str | None) -> Promoted:
-        """Cancel expired jobs, settle pending links and queue due jobs. Each step changes the timers, which are read again."""
+        """Cancel expired jobs, settle pending links and queue due jobs.
+
+        Each of these steps changes the timers, so the timers are read again after it.
+        """
         count = settled = 0
         expired: tuple[tuple[str, str], ...] = ()
         params = {"now": now, "wake_channel": self._database.idle_channel}
@@ -194,15 +197,20 @@ class SqlStore(
             [[promoted, *_]], [row] = self._database.send([promote, ("next_due", params)], durable=False)
             count += promoted
             timers = _Timers(*row)
+        # A caller that leaves the timers to another worker is told only about the times that have already come.
         times = [at for at in (timers.due, timers.expiry) if at is not None and (timers.keeps_timers or at <= timers.now)]
         wait = max(0, min(times) - timers.now) if times else None
+        # If the caller has given its own `now`, the timer is not on the database's clock, so no time is noted.
         self._timer_reported(timers.now + wait if wait is not None and now is None else None)
         next_in = 0 if timers.links_pending else wait
         run_in = None if timers.stored_run is None else max(0, timers.stored_run - timers.now)
         return Promoted(count, next_in, len(expired), settled, run_in, expired)
 
     def _timer_reported(self, at: Micros | None) -> None:
-        """Note the time, by the database's clock, at which the caller of `promote` will call it again."""
+        """Note the time, by the database's clock, at which the caller of `promote` will call it again.
+
+        This does nothing here. The Postgres store overrides it.
+        """
 
     def line(self) -> SqlChannel:
         return SqlChannel(self._database)

@@ -18,12 +18,15 @@ from rota.stores.sql.steps.save import mark_steps, refusal_steps
 
 
 def lock_steps() -> Steps[None]:
-    """Take SQLite's write lock. A transaction that reads first could not get it later, because workers write all the time."""
+    """Take SQLite's write lock.
+
+    A transaction that begins with a read could not get the lock later, because workers write all the time.
+    """
     yield "lock_file", {}
 
 
 def keeps_snapshot_steps() -> Steps[bool]:
-    """Return whether a transaction on Postgres sees no commit that follows its first query."""
+    """Return whether a transaction on Postgres keeps the snapshot of its first query, and so sees no later commit."""
     [[level]] = yield "isolation_level", {}
     return level not in ("read committed", "read uncommitted")
 
@@ -52,6 +55,7 @@ def finish_steps(
     finished: set[str] = set()
     for query, params in rows.completion_calls(worker, [replace(each, keep=True) for each in completions], now):
         if query == "succeed" and not others:
+            # `succeed_one` takes one id in place of an array, which spares Postgres planning the query each time.
             found = yield "succeed_one", {**params, "job_id": own.id}
         else:
             found = yield query, params
@@ -68,7 +72,10 @@ def finish_steps(
 def save_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], step: tuple[str, str], items: Sequence[Link]
 ) -> Steps[Appended]:
-    """Like `ExtendedStore.append_step`, just before the caller commits. Until then the job is locked, so it cannot end."""
+    """Like `ExtendedStore.append_step`, just before the caller commits.
+
+    The job stays locked until that commit, so it cannot end in between.
+    """
     refused = yield from refusal_steps(worker, job, claim, known)
     if refused is not None:
         return refused
@@ -83,7 +90,10 @@ def save_steps(
 def close_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], entries: Sequence[tuple[str, str]]
 ) -> Steps[Appended | None]:
-    """Before `finish_steps`, check the links that the job's success rests on, and add the last entries to its steps."""
+    """Prepare for `finish_steps`: check the `known` links, on which the job's success rests, and save `entries` as steps.
+
+    Returns the reason if this attempt may not write to the job, and otherwise `None`.
+    """
     refused = yield from refusal_steps(worker, job, claim, known)
     if refused is None and entries:
         yield from mark_steps(worker, job, claim)
@@ -104,7 +114,8 @@ def attempt_state(worker: str, id: str, claim: int) -> Steps[State | None]:
     attempts = yield "attempts", {"ids": [id]}
     if claim in (rows.attempt(attempt).claim for attempt in attempts):
         return None
-    row = yield from _row(id)  # the records may have been deleted with the job
+    # Read the job again: if it has just been deleted, its attempt records are gone too, and their absence proves nothing.
+    row = yield from _row(id)
     return None if row is None else State.SUCCEEDED
 
 

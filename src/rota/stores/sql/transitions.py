@@ -39,12 +39,15 @@ class _Claim(NamedTuple):
     started: bool | None
     """Whether a start is recorded under this claim."""
     at_most_once: bool | None
-    """Whether it runs at most once and has started."""
+    """Whether the job runs at most once and has started."""
     counted_losses: int
+    """How many of the job's attempts were lost with their worker, as stored."""
     spared: int
+    """How many failed calls and lost workers have cost the job no attempt."""
 
     @property
     def losses(self) -> int:
+        # The stored count is capped, because an older process resets a job's attempts without resetting its losses.
         return total_losses(min(self.counted_losses, self.attempt - 1), self.spared)
 
     @property
@@ -67,17 +70,22 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     job_counts = Counter(job.worker for job in claimed)
     may_have_more = len(claimed) >= limit
     if may_have_more:
-        # Two further jobs of each worker are enough to know whether a job was its only one, now and in the next rescue.
+        # The limit may have cut off some jobs of a worker. Reading two more for each worker is enough to know whether a job was
+        # its worker's only one, both in this rescue and in the next.
         for worker, count in list(job_counts.items()):
             rest = _claimed_by(run, [worker], count + 2)[count:]
             job_counts[worker] += len(rest)
-            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:  # the next rescue would take it for the worker's only job
+            # A single job that is left over would look like the worker's only job to the next rescue, and could be blamed for
+            # the crash. So it is rescued now.
+            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:
                 claimed += rest
 
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
     groups: dict[tuple[State, str, Cause | None], list[str]] = {}
     for job in claimed:
+        # A worker in `recording` records the start of each last attempt. Without such a record the job never ran, so it keeps
+        # that attempt.
         if job.is_last_attempt and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
             unstarted.append(job)
             continue
@@ -90,6 +98,7 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     _release_jobs(run, unstarted, "its worker was lost before it started", now, Cause.UNSTARTED)
     ids = [job.id for job in claimed]
     if may_have_more:
+        # The workers stay registered, so that the next rescue finds their remaining jobs.
         _release_permits(run, ids, now)
     else:
         _delete_workers(run, list(names), ids, now)
@@ -99,7 +108,10 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
 
 
 def _judge_loss(job: _Claim, worker_name: str, *, alone: bool) -> tuple[Lost, str, Cause | None]:
-    """Return what becomes of a dead worker's job, with the reason and the cause. `alone`: the worker had no other job."""
+    """Return what becomes of a dead worker's job, with the reason and the cause.
+
+    `alone` is true if the worker had no other job. A job that is spared loses no attempt.
+    """
     spared = may_be_spared(job.losses) and not (alone or job.at_most_once or job.cancelling)
     if job.cancelling:
         state = State.CANCELLED
@@ -139,9 +151,10 @@ def reconcile(run: Run, worker: str, in_flight: Sequence[str], now: Micros | Non
 
 
 def finish_after(run: Run, worker: str, completions: Sequence[Completion], now: Micros | None) -> Settled:
-    """Record the outcomes of attempts whose own transaction rolled back, and release the permits of all that ended.
+    """Record the outcomes of attempts whose own transaction rolled back, and release the permits of all attempts that ended.
 
-    Rows that no open transaction is finishing are locked first. The state of the other jobs is read afterwards.
+    First, the jobs that no open transaction is finishing are locked. If such a job still has the attempt's claim, the attempt's
+    transaction has rolled back. The states of the other jobs are read afterwards.
     """
     ids = [completion.id for completion in completions]
     locked_here = {(id, claim) for id, claim in run("lock_own_jobs", {"ids": ids, "worker": worker})}
@@ -182,9 +195,10 @@ def change(
     fresh: bool = False,
     restart: Restart | None = None,
 ) -> dict[str, Changed]:
-    """Apply a transition to the jobs that allow it, and return each job's change. `only` restricts their states.
+    """Apply a transition to the jobs that allow it, and return each job's change.
 
-    With `fresh`, a retry drops their steps. With `restart`, it drops some.
+    If `only` is not empty, only jobs in those states are changed. With `fresh`, a retry drops all steps of the jobs. With
+    `restart`, a retry drops the steps that `restart` names.
     """
     before = _lock_states(run, list(dict.fromkeys(ids)))
     after: dict[str, State | None] = dict(before)
@@ -222,6 +236,7 @@ def retry_from(run: Run, id: str, restart: Restart, now: Micros | None, only: Co
     if not _lock_states(run, [id]):
         return Changed(id, None, None)
     [[claim]] = run("claim_count", {"ids": [id]})
+    # If the job has been claimed since its steps were read, `restart` may be out of date.
     if claim != restart.claim:
         return None
     return change(run, Transition.RETRY, [id], now, only, restart=restart)[id]
@@ -243,6 +258,7 @@ def _retry(
         _recheck_last_holders(run, followers, now)
         run("wait_again", {"ids": followers})
     moved = {*waiting, *(id for id in retried if id in finished)}
+    # Cancel the unfinished children of the steps that were dropped.
     unwanted = [child for job, step, child in children if job in moved and (fresh or step in restarted_names)]
     if unwanted:
         states = run("lock_unfinished", {"ids": unwanted})
@@ -252,7 +268,7 @@ def _retry(
 
 
 def _drop_steps(run: Run, waiting: list[str], restart: Restart | None, now: Micros | None) -> None:
-    """Delete the steps of these waiting jobs: those that `restart` names, or all without one."""
+    """Delete the steps of these waiting jobs: the steps that `restart` names, or all steps if `restart` is `None`."""
     if linked := [id for (id,) in run("linked_jobs", {"ids": waiting})]:
         with releasing_ids(run, linked):
             if restart is None:
@@ -262,7 +278,8 @@ def _drop_steps(run: Run, waiting: list[str], restart: Restart | None, now: Micr
         for query in ("count_waits", "release_linked"):
             run(query, {"ids": linked, "now": now})
     if waiting:
-        run("forget_versions", {"ids": waiting})  # also of those without links
+        # A job without links can have a version too.
+        run("forget_versions", {"ids": waiting})
 
 
 def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> dict[str, Changed]:
@@ -315,9 +332,11 @@ def recheck_limit(run: Run, name: str, now: Micros | None) -> None:
 def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | None) -> None:
     """Delete workers, and release the permits of their jobs `ids`.
 
-    They may have been the last to declare a different size for a limit, so all partitions that hold jobs are rechecked. The
-    transaction locks partitions only here, in sorted order, because a deploy or a machine failure stops several workers at
-    once. A worker with an open transactional completion stays registered as dead until that ends.
+    These workers may have been the last to declare a different size for a limit, so all partitions that hold jobs are
+    rechecked. The transaction locks partitions only here, in sorted order, because a deploy or a machine failure stops several
+    workers at once.
+
+    A worker with an open transactional completion stays registered as dead until that transaction ends.
     """
     recheck_partitions(run, [*run("partitions_with_held_jobs", {"now": now}), *run("partitions_of_jobs", {"ids": ids})], now)
     gone = {id for (id,) in run("delete_workers", {"workers": workers})}
@@ -328,7 +347,11 @@ def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | 
 def _release_jobs(
     run: Run, claimed: Sequence[_Claim], reason: str, now: Micros | None, cause: Cause | None = None
 ) -> list[str]:
-    """Requeue the jobs without using an attempt, unless they are to be cancelled or run at most once. Return the ids of all."""
+    """Take these jobs from their worker, and return the ids of all of them.
+
+    A job that is being cancelled ends as cancelled. A started job that runs at most once fails. Any other job is requeued
+    without using an attempt, and also counts as spared if there is a `cause`.
+    """
     cancelled = [job.id for job in claimed if job.cancelling]
     interrupted = [job.id for job in claimed if job.at_most_once and not job.cancelling]
     requeued = [job.id for job in claimed if not (job.at_most_once or job.cancelling)]
@@ -345,13 +368,16 @@ def _release_jobs(
 
 
 def _release_permits(run: Run, ids: list[str], now: Micros | None) -> None:
-    """Mark the partitions in which these jobs, which no longer run, had permits for a recheck."""
+    """Release the permits of these jobs, which no longer run, by marking the permits' partitions for a recheck."""
     if ids:
         recheck_partitions(run, run("partitions_of_jobs", {"ids": ids}), now)
 
 
 def _recheck_last_holders(run: Run, ids: list[str], now: Micros | None) -> None:
-    """Mark the partitions that released these queued jobs for a recheck."""
+    """For each of these jobs that is queued, mark the partition that last held it for a recheck.
+
+    That partition has released the job and expects it to use the free capacity.
+    """
     recheck_partitions(run, run("last_held_by", {"ids": ids}), now)
 
 
@@ -371,6 +397,7 @@ def prune(run: Run, params: Params, query: str = "prunable_ids") -> list[Micros]
 
 
 def _delete_finished(run: Run, ids: list[str]) -> None:
+    """Delete finished jobs and their links, after saving what their followers and unread messages still need."""
     for query in ("abandon_envelopes", "end_new_links", "delete_links", "keep_outcomes", "delete_finished"):
         run(query, {"ids": ids, "name": envelope_name("")})
 

@@ -22,7 +22,11 @@ substr(result, 1, :preview) as result
 octet_length(result)
 
 -- name: early_signal_bytes
--- The size of the signals that a job has not asked for. It is null if the job has asked for this name, or has that signal.
+-- The total size of the signals that a job has received but not yet waited for. The result is null if the job already has a
+-- link named `:name`, which is a wait for that signal or the signal itself.
+--
+-- The names of signals end in `:signal`. Link 0 of such a name is the wait, and link 1 is the signal. `(select true ...) is
+-- null` is like `not exists`.
 select case when not exists (select 1 from rota_links where job = :job_id and name = :name) then (
     select coalesce(sum({result_bytes}), 0)
     from rota_links as l

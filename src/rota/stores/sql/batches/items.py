@@ -28,14 +28,15 @@ def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call 
     group = group_in(job.context)
     if group is None or has_options(replace(job, context=None)):
         return None
+    # `many` is the number of other items that a full batch needs. `span` is the time that this insert may take to commit.
     terms = {"group_id": group.id, "many": group.size - 1, "wait": group.wait, "span": NEVER if callers else _COMMIT_TIME}
     return "insert_item", {**rows.job_params(job, now), **terms}
 
 
 def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
-    """Return the queries that start the full batches of the jobs with these contexts. Each returns the id that it queued.
+    """Return the queries that start the full batches of the jobs with these contexts.
 
-    That is `leader`, or by default the oldest item.
+    Each query queues one item to lead its batch, and returns that item's id. The item is `leader`, or by default the oldest.
     """
     groups = dict.fromkeys(map(group_in, contexts))
     # A group without a wait has no batch to start early.
@@ -56,7 +57,10 @@ class NewItems:
             self._groups.setdefault(group, []).append((start_order, job.id))
 
     def start_steps(self, results: Sequence[Inserted]) -> Steps[None]:
-        """Start each full batch with the added item that is likeliest to be able to run. Links must have been stored."""
+        """Start each full batch. Its leader is the added item that is likeliest to be able to run.
+
+        Call this after the items' links have been stored.
+        """
         if not self._groups:
             return
         added = {result.id for result in results if not result.existed}

@@ -1,4 +1,13 @@
 -- The queries of batches. `rota.model.batches` describes how a job's context names its group.
+--
+-- An item is scheduled for its own time plus the wait of its group, so that more items can arrive. When a batch is full, one
+-- item is queued early and marked with `leads`. The worker that claims this item collects the other items for the same call.
+--
+-- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
+-- attempts used.
+--
+-- `(select :now)` lets Postgres evaluate the time once for the whole statement. `{greatest}` and `{least}` are the database's
+-- functions for the larger and the smaller value.
 
 -- fragment: is_batch_item
 -- The context of an item begins with `{"rota.batch":`, and has the 32 characters of its group's id from position 17.
@@ -12,31 +21,36 @@ substr(context, 3, 11) = 'rota.batch"'
 coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 
 -- fragment: in_slack
--- Whether a requeued item waits only for its `Completion.slack`. The bound ignores a time that an earlier release has not cleared.
+-- Whether a requeued item waits only for its `Completion.slack`. `not_before` is then its due time without the slack. The bound
+-- of half a second ignores a stale `not_before`, which an earlier release of Rota may have left.
 (claim > 0 and not_before <= (select :now) and due <= not_before + 500000)
 
 -- fragment: own_time_has_come
--- Whether an item waits for nothing but its batch. It uses the item's own wait, because earlier releases put items with
--- different waits in one group.
+-- Whether an item waits for nothing but its batch. The test uses the item's own wait, because earlier releases of Rota put
+-- items with different waits in one group.
 (state <> 'scheduled' or due <= (select :now) + {item_wait} or {in_slack})
 
 -- fragment: due_after_links
--- When a job is due whose last link is counted now. An item's wait begins now, but takes at most half of the time until it expires.
+-- The due time of a job whose last link is counted now. If the job is an item, its wait begins now, but takes at most half of
+-- the time until the job expires.
 {greatest}(coalesce(not_before, 0), (select :now),
            (select :now) + {least}({item_wait}, (coalesce(expires_at, :never) - (select :now)) / 2))
 
 -- fragment: edited_due
--- The due time for the time that an edit sets, if any. A time in the future is an item's own, so its wait follows.
+-- The due time that an edit sets, or null if the edit sets no time. If the time is in the future and the job is an item, the
+-- item's wait is added.
 coalesce(:run_at, :now + :delay) + case when coalesce(:run_at - :now, :delay) > 0 then {item_wait} else 0 end
 
 -- fragment: may_join
--- Whether a call may take this item now, if it has the group's wait.
+-- Whether a call may take this item now, assuming that the item's wait is the group's `:wait`. A scheduled item that has been
+-- claimed before must be due, or wait only for its slack.
 {in_group} and worker is null and due <= (select :now) + :wait
 and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 
 -- fragment: joins_claim
--- Whether a job is an item of an `ItemClaim`. The bound `until` on retried items keeps the search from passing a backlog of new
--- ones.
+-- Whether an `ItemClaim` takes this job. The job must have used `:number` attempts, the worker must be registered, and none of
+-- the pauses `:names` may be in force. For retried items, the bound `:until` keeps the search from reading through a backlog of
+-- new items.
 {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
   and coalesce(spared, 0) = :spared
   and exists (select 1 from rota_workers where id = :worker)
@@ -47,7 +61,7 @@ and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 leads = null
 
 -- name: stop_leading
--- Record that these items have collected their call.
+-- Record that these items have collected the other items of their call, and so no longer lead.
 update rota_jobs set leads = null where id in :ids and leads and worker = :worker
 
 -- fragment: new_items
@@ -55,19 +69,22 @@ update rota_jobs set leads = null where id in :ids and leads and worker = :worke
 select id, state, claim from rota_jobs where {may_join} and claim = excused order by due, id
 
 -- fragment: batch_is_full
--- Whether `many` new items wait, and no item is on its way to collect them.
+-- Whether at least `:many` new items wait, and no item is on its way to collect them. An item is on its way if the oldest item
+-- is no longer scheduled, or if a due item has `leads`.
 case when coalesce((select state from ({new_items} limit 1) as oldest), 'scheduled') <> 'scheduled' then false
      when (select count(*) from ({new_items} limit :many) as waiting) < :many then false
      else not exists (select 1 from rota_jobs where {in_group} and due <= (select :now) and leads)
 end
 
 -- fragment: next_to_lead
--- The job `job_id` or else the oldest item, if it could join a call but is not yet due.
+-- Whether a job is to be queued as the leader of a full batch. It is the job `:job_id`, or the oldest item if that parameter is
+-- null. The job must be scheduled, never claimed, and wait for nothing but its batch.
 id = coalesce(:job_id, (select id from ({new_items} limit 1) as oldest))
 and state = 'scheduled' and claim = 0 and {own_time_has_come} and (select {batch_is_full})
 
 -- fragment: insert_item
--- Like `insert_one`. The item is queued to lead a call if `many` others wait, which it makes a full batch.
+-- Like `insert_one`. If `:many` other items wait, the new item completes a batch (`fills`), and is queued at once to lead the
+-- call. Only an item that is due within the group's wait can do that.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context, leads)
 select :job_id, :task, :queue, :args, :priority, case when fills then :now else coalesce(:run_at, :now + :delay) end,
        case when fills or coalesce(:run_at - :now, :delay) <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,

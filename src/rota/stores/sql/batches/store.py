@@ -21,6 +21,7 @@ class SqlBatches(SqlFeature):
             **group_params(request.group, now),
             "worker": request.worker,
             "queue": request.queue,
+            # The names of the pauses that would stop this claim.
             "names": [request.queue, pause_name(request.task), ALL_QUEUES],
             "number": request.attempts,
             "spared": request.spared,
@@ -38,7 +39,7 @@ class SqlBatches(SqlFeature):
         claimed = rows.claimed(items)
         if self._database.kind != "sqlite":
             return claimed
-        # A claim makes an item due now at the latest, but SQLite returns the items as they were before it.
+        # The claim moves a future due time back to now, but SQLite returns the items as they were before the claim.
         latest = machine_now() if now is None else now
         return [replace(job, due=min(job.due, latest)) for job in claimed]
 

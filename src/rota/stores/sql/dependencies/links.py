@@ -1,4 +1,10 @@
-"""Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry."""
+"""Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry.
+
+A link leads from a job to a parent, which is any job that it waits for. So for a link that a step has made, the "parent" is the
+child that the step enqueued. queries.sql describes the kinds and stages of links.
+
+The parameter `callers` is true in the caller's transaction.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +37,7 @@ T = TypeVar("T")
 _LOCK_TRIES = 4
 """How often an insert tries to lock a parent before it leaves that to `promote`."""
 _DEADLOCK = "40P01"
+"""The SQLSTATE of a deadlock on Postgres."""
 TAGS = {tag: stored_name("", tag) for tag in (SIGNAL, GATHER, STREAM)}
 """The parameters by which queries recognise the names with these tags."""
 _is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
@@ -46,7 +53,9 @@ class NewLink(NamedTuple):
     """Its number among the links with this name. Link 0 of `AFTER` leads to the job's predecessor."""
     parent: str
     strict: bool = False
+    """Whether the job is cancelled if the parent does not succeed."""
     output: bool = False
+    """Whether the link gets a copy of the parent's result."""
 
 
 class _Detached(NamedTuple):
@@ -92,10 +101,12 @@ class Linker:
         yield from self._items.start_steps(results)
 
     def _link_steps(self, results: Sequence[Inserted], callers: bool) -> Steps[None]:
+        # The position in the call of each job that did not exist before.
         order: dict[str, int] = {}
         for result in results:
             if not result.existed:
                 order.setdefault(result.id, len(order))
+        # `adopt_linked` leaves out the jobs of a resent insert, which have their links already.
         added: set[str] = set()
         for batch in batches([id for id in self._linked if id in order]):
             added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
@@ -129,14 +140,16 @@ def link_children(job: str, name: str, children: Sequence[str], numbers: Iterabl
 def retry_finished(
     run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False, restart: Restart | None = None
 ) -> list[str]:
-    """Requeue locked, finished jobs with the children that left no result, and make them wait again.
+    """Requeue locked, finished jobs, together with their children that left no result, and make the jobs wait again.
 
-    Returns the ids of all that were requeued. The others of `finished` have a key that is taken. `restart` does not apply to
-    the children.
+    Returns the ids of all requeued jobs, children included. A job of `finished` is not requeued if its key is taken. `restart`
+    applies only to the jobs of `finished`, and not to their children.
     """
     retried: list[str] = []
     sequences: dict[str, str] = {}
     links: list[NewLink] = []
+    # The jobs whose wait for a gather is deleted below. Only a gather with a timeout, or one that fails fast, has such a wait.
+    # These jobs do not wait for their children before they run, unless they also wait for a parent or a predecessor.
     listening: set[str] = set()
     level = dict(finished)  # first the given jobs, then their children, and so on
     while level:
@@ -147,6 +160,7 @@ def retry_finished(
         retried += ids
         sequences |= {id: name for id, name in names if id in moved}
         with releasing_ids(run, ids):
+            # Delete each signal whose value the job rejected, together with the wait for it.
             for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
                 run("delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
             if restart is None:
@@ -161,7 +175,8 @@ def retry_finished(
         links += reopened
         level = _lock_repeated(run, _repeatable_children(run, reopened))
     halted: set[str] = set()
-    if links:  # so far, only the jobs that had halted their sequences are in them
+    # The other retried jobs join their sequences only below. So a job that is in a sequence now is one that had halted it.
+    if links:
         halted = {id for (id,) in run("in_sequences", {"ids": retried})}
     predecessors = run_steps(run, _join_sequences(sequences))
     if links:
@@ -180,11 +195,12 @@ def retry_finished(
 
 @contextmanager
 def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
-    """Delete the ids of the messages that these jobs lose in the block, so that their senders can post them again."""
+    """Release the ids of the messages that the `with` block deletes from these jobs, so that senders can post them again."""
     params = {"ids": ids, "name": ID_PREFIX}
     before = run("message_arrivals", params)
     yield
-    # The row of a message has no value. The row of its id has one, and the same arrival.
+    # In `message_arrivals`, the row of a message has no value. The row of the message's id has a value, and the same arrival as
+    # the message.
     message_ids = [(job, name, arrival, value) for job, name, arrival, value in before if value is not None]
     if not message_ids:
         return
@@ -192,6 +208,7 @@ def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
     for job, name, arrival, value in message_ids:
         if (job, arrival) in lost:
             run("delete_named", {"job_id": job, "names": [name]})
+            # If the message was posted to a key, the value names the lasting key that also records its id.
             if lasting_key := msgspec.json.decode(value):
                 key, holder, *_ = lasting_key
                 run("delete_key", {"task": NO_TASK, "key": key, "job_id": holder})
@@ -211,7 +228,7 @@ def delete_steps(run: Run, ids: list[str]) -> None:
 
 
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
-    """Delete some of the steps, signals and items of these jobs."""
+    """Delete the steps, signals and values of stream items that `restart` names, from each of these jobs."""
     for id in ids:
         kept = []  # the signals that are stored again, under their new names
         for old, new in restart.signals:
@@ -227,13 +244,17 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
 
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:
-    """Reopen the links to these retried jobs that their followers have not gone on from. Return those followers, locked."""
+    """Make the followers of these retried jobs wait for them again. Return those followers, locked.
+
+    A link is reopened only if its follower is not running and has not yet gone on past the link.
+    """
     rows = run("ended_follower_links", {"ids": retried})
     found = [(new_link(*link), last_step, is_awaited) for *link, last_step, is_awaited in rows]
     if not found:
         return []
     states = run("lock_unfinished", {"ids": list({link.job for link, _, _ in found})})
     waiting = {id for id, state in states if state != State.RUNNING}
+    # A follower that has saved a later step still needs a link if the link's step has other unfinished children.
     with_later_steps = list({link.job for link, last_step, _ in found if link.name not in (last_step, AFTER)})
     gathering: set[tuple[str, str]] = set()
     if with_later_steps:
@@ -242,6 +263,7 @@ def reopen_followers(run: Run, retried: list[str]) -> list[str]:
     own = set(retried)
     links = []
     for link, last_step, is_awaited in found:
+        # For a follower without steps, `last_step` is the empty name, which equals `AFTER`.
         is_still_needed = link.name == last_step or (link.job, link.name) in gathering or link.job in own
         if link.job not in waiting or not is_still_needed:
             continue
@@ -259,6 +281,7 @@ def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
     gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
     repeatable = set()
     for job, name in gathers:
+        # Look for the gather's mark. `"number": -1` starts the search before link 0.
         marks = run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
         if not marks:
             repeatable.add((job, name))
@@ -274,7 +297,10 @@ def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
 
 
 def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
-    """Point each reopened link whose debounced parent would cancel its job again at the newest job of that parent's key."""
+    """Return the links, with each strict link to a failed or cancelled debounced job redirected.
+
+    Such a parent would cancel the retried job again. The link leads to the newest job with the parent's key instead.
+    """
     strict = {link for link in links if link.name == AFTER and link.strict}
     if not strict:
         return links
@@ -290,7 +316,10 @@ def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
 
 
 def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:
-    """Close the reopened links of halted jobs to parents that may be waiting for them, and return the other links."""
+    """Close each reopened link from a halted job to a parent that may be waiting for that job. Return the other links.
+
+    Otherwise the job and its parent could wait for each other.
+    """
     is_behind = cache(partial(_is_behind_in_sequence, run))
     closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.parent)}
     for link in closed:
@@ -299,7 +328,10 @@ def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[s
 
 
 def _is_behind_in_sequence(run: Run, job: str) -> bool:
-    """Return whether a job, or one that it waits for, has a predecessor. Only then can it be waiting for its own follower."""
+    """Return whether a job has a predecessor, or waits directly or indirectly for a job that has one.
+
+    Only such a job can be waiting for its own follower.
+    """
     seen, level = {job}, [job]
     while level:
         if any(earlier is not None for _, earlier in run("predecessors", {"ids": level})):
@@ -324,7 +356,12 @@ def batches(items: list[T]) -> Iterator[list[T]]:
 
 
 def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
-    """Store links, and mark their parents as awaited where that delays nobody. This transaction has inserted `own`."""
+    """Store links, and mark their parents as awaited where that delays nobody.
+
+    `own` has the jobs that this transaction has inserted, which can always be marked. A parent that cannot be locked stays
+    unmarked, and `promote` opens its link later. With `count`, a link that has already ended and cancels nothing is stored as
+    counted.
+    """
     for batch in batches(links):
         parents = {link.parent for link in batch}
         awaited: set[str] = set()
@@ -337,6 +374,7 @@ def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, cou
                 awaited.update(id for (id,) in (yield await_query, {"ids": others}))
             if not tries_left or parents == awaited:
                 break
+            # This query pauses briefly, and returns a row if one of the unmarked parents is still unfinished.
             is_worth_retrying = yield "await_briefly_locked", {"ids": list(parents - awaited)}
             if not is_worth_retrying:
                 break
@@ -369,6 +407,7 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
             f"a job with a `sequence` cannot be enqueued at the isolation level {isolation}, which may hide the job before it: "
             "use read committed, or enqueue after your commit"
         )
+    # The id and the ticket of the last job of each sequence. The jobs of a sequence run in the order of their tickets.
     last: dict[str, tuple[str | None, int]] = {}
     for batch in batches(names):
         found = yield "last_tickets", {"names": batch}

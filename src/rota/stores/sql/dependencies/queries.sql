@@ -5,6 +5,32 @@
 --
 -- A kept outcome is a row of `rota_links` that belongs to no job: its job is the nil UUID, and its name is the parent's id, a
 -- space and the parent's task.
+--
+-- The name and the number `n` of a link show its kind:
+--
+-- `name = ''` and `n = 0` is the link to the job's predecessor, in a sequence or of a debounce key.
+--
+-- `name = ''` and `n > 0` is a link to a parent that the job was enqueued after.
+--
+-- `name > ''` and `n = 0` is a saved step, which has a `position` and no parent.
+--
+-- `name > ''` and `n > 0` is a link to a child that the step enqueued. The job waits for the child, so the child's id is in the
+-- column `parent`. Without a parent, such a row is a signal, a message, an item of a stream or a mark. A mark records a fact
+-- about a step, under the step's name with an ending.
+--
+-- A link's stage is 'new' until its parent is marked as `awaited`, 'open' until the parent finishes, 'ended' until the link is
+-- subtracted from its job's `waits`, and then 'counted'. A link is 'abandoned' if its job was cancelled, so that the child must
+-- be cancelled too. While a job waits, `not_before` has its own due time.
+--
+-- A succeeded job with a reason and no result is one whose result was dropped.
+--
+-- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column. In
+-- a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into text.
+--
+-- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
+-- `(select true from ...) is null` is like `not exists`.
+--
+-- `where true` lets SQLite parse an `on conflict` that follows a `select`.
 
 -- fragment: no_job
 '00000000-0000-0000-0000-000000000000'
@@ -34,14 +60,16 @@ limit :limit
 select {link_columns} from rota_links where job = :job_id and position is not null order by job, position
 
 -- name: dump_links
--- The links of these jobs: those to their parents, their streams and early signals, and then each step with its own links.
+-- The links of these jobs. The links that belong to no step come first: links to parents, streams and early signals. Then each
+-- step follows with its own links.
 select {link_columns}
 from rota_links as l
 where job in :ids
 order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), name, n
 
 -- name: link_sizes
--- The approximate size of each of these jobs' links: 200 characters for each, its texts, and the kept result of its parent.
+-- The approximate size of all links of each of these jobs. A link counts as 200 characters, plus its result and reason, plus
+-- the kept result of its parent.
 select job, cast(sum(
     200 + coalesce(length(result), 0) + coalesce(length(reason), 0)
     + coalesce((select length(result) from rota_links where parent = l.parent and job = {no_job}), 0)
@@ -74,7 +102,8 @@ where job in :ids and parent is not null and (:name is null or name = :name)
 group by job
 
 -- name: adopt_linked
--- Mark those of these jobs as having links that were just inserted, and return their ids. A resent job is marked already.
+-- Mark these newly inserted jobs as having links, by setting `waits`, and return their ids. A job of a resent insert has the
+-- mark already, and is not returned.
 update rota_jobs set waits = 0 where id in :ids and waits is null
 returning id || ''
 
@@ -126,17 +155,18 @@ set stage = 'ended',
 where parent in :ids and stage || '' in ('new', 'open')
 
 -- name: delete_links
--- Delete the links of these finished jobs. An abandoned link is deleted once its parent has been cancelled. A pending envelope,
--- whose name ends in `:name`, may have been committed since the last statement, and stays for `promote`.
+-- Delete the links of these finished jobs, with two exceptions. An abandoned link stays until its child has been cancelled. A
+-- pending envelope, whose name ends in `:name`, stays for `promote`: it may have been committed since the last statement.
 delete from rota_links where job in :ids and stage <> 'abandoned' and not (stage = 'ended' and name like '%' || :name)
 
 -- name: abandon_children
--- Make the deletion of these unfinished jobs cancel the children of their steps, which the trigger does for a cancelling job.
+-- Prepare these unfinished jobs for their deletion. When a job with `cancelling` is deleted, the trigger abandons the links to
+-- its children, which are then cancelled.
 update rota_jobs set cancelling = true where id in :ids and waits > 0
 
 -- name: delete_steps
--- Delete the steps of these jobs, the links to their children, their signals, and their items except the last of each stream.
--- An envelope that is about to be handed over stays.
+-- Delete the steps of these jobs, the links to their children, their signals, and the items of their streams. The last item of
+-- each stream stays. An abandoned envelope that is about to go to the next job of its key stays too.
 delete from rota_links as l
 where job in :ids and name > ''
   and not ({is_item} and n = (select max(n) from rota_links where job = l.job and name = l.name))
@@ -147,7 +177,7 @@ where job in :ids and name > ''
 delete from rota_links where job = :job_id and name in :names
 
 -- name: take_signal
--- Delete a signal, but no timeout, and return its value and arrival.
+-- Delete a signal, and return its value and arrival. A timeout, which has another outcome, is not deleted.
 delete from rota_links where job = :job_id and name = :name and n = 1 and outcome = 'succeeded'
 returning result, arrival
 
@@ -176,7 +206,8 @@ on conflict do nothing
 returning 1
 
 -- name: insert_claimed_step
--- Like `insert_step`, if this claim is current and any known link has succeeded.
+-- Like `insert_step`, but only if the claim `:number` is current. If `:known_name` is given, the link with that name and the
+-- number `:known_n` must also have succeeded.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
 select id, :name, 0, false, false, 'counted', 'succeeded', :result, {next_position}
 from rota_jobs
@@ -203,15 +234,17 @@ where id in :ids and (sequence is not null or (select true from rota_links where
 order by id
 
 -- name: finished_sequences
--- The sequences of these finished jobs, in the order in which they were enqueued. A halted job has not left its own.
+-- The sequence of each of these finished jobs, in the order in which the jobs were enqueued. A halted job is left out, because
+-- it has never left its sequence.
 select id, sequence
 from rota_history
 where id in :ids and sequence is not null and not coalesce({is_halted}, false)
 order by created_at, id
 
 -- name: reopen_links
--- Lock the links of these jobs that a retry has to look at again, and return them. A link that has succeeded is left alone if
--- its parent has the same outcome as then, and its result was not dropped. So is one of a gather whose error was caught.
+-- Lock the links of these jobs that a retry has to look at again, and return them. Two kinds of link are left alone. One is a
+-- counted link that succeeded, if its parent still has the same outcome and the result was not dropped. The other is a link of
+-- a gather whose error the task has caught, if the link has an outcome or is counted.
 update rota_links as l
 set stage = 'new'
 where job in :ids and n > 0 and parent is not null
@@ -263,21 +296,23 @@ where id in :ids and (state <> 'succeeded' or (result is null and reason is not 
   and not coalesce((select at_most_once from rota_tasks where name = task), false)
 
 -- name: unmarked_gathers
--- The jobs and steps that enqueued these jobs, unless the step has link 1 of this mark.
+-- The gathers that enqueued these jobs, each as a job and a step. A gather is left out if it already has the mark that ends in
+-- `:name`. The mark is stored as link 1 of its name.
 select distinct job, name
 from rota_links as l
 where parent in :ids and n > 0 and name || '' > ''
   and (select true from rota_links where job = l.job and name = l.name || :name and n = 1) is null
 
 -- name: mark_gather
--- Store link 1 of a mark on a step that still exists.
+-- Store the mark `:mark` as link 1 of that name, if the step `:name` still exists.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 select job, :mark, 1, false, false, 'counted', 'succeeded' from rota_links where job = :job_id and name = :name and n = 0
 on conflict do nothing
 
 -- name: mark_missing_children
--- Mark the links of these retried jobs to the children that would have been repeated, but are gone, unless a new job in
--- their place could repeat one that runs at most once.
+-- Find the children of these retried jobs that the retry would have repeated, but that are no longer stored. Give their links
+-- the reason `:reason`, so that the children are enqueued again. A gather with the mark `:once` or `:leads_to_once` is skipped,
+-- because a new child could repeat a job that runs at most once.
 update rota_links as l
 set outcome = 'cancelled', reason = :reason, result = null
 where job in :ids and name > '' and stage || '' = 'ended' and (select true from rota_history where id = l.parent) is null
@@ -293,14 +328,14 @@ where job in :ids and name > '' and stage || '' = 'ended' and (select true from 
 select n from rota_links where job = :job_id and name = :name and stage = 'counted' and outcome = 'cancelled' and reason = :reason
 
 -- name: unfinished_children
--- The unfinished jobs that the steps of these jobs enqueued, each after the job and the step that did.
+-- The unfinished children of these jobs, as rows of the job, the name of its step, and the child.
 select job, name, parent
 from rota_links
 where job in :ids and name > '' and stage || '' in ('new', 'open', 'abandoned') and cast(parent as text) is not null
 
 -- name: ended_follower_links
--- The links to these parents that have an outcome and whose jobs are waiting. Each is followed by the name of its job's last
--- step, and by whether other jobs may be waiting for its job.
+-- The ended links to these parents from jobs that are unfinished and not running. Two more columns follow each link. The first
+-- is the name of the follower's last step, or ''. The second is whether other jobs may be waiting for the follower.
 select job, name, n, parent, is_strict, output,
        coalesce((select name from rota_links where job = l.job and position is not null order by position desc limit 1), ''),
        (select sequence is not null from rota_jobs where id = l.job)
@@ -317,7 +352,8 @@ select distinct job, name from rota_links where job in :ids and name > '' and st
 select parent from rota_links where job in :ids and name = '' and n > 0 and stage || '' in ('new', 'open')
 
 -- name: wait_again
--- Make these jobs, which have no worker, wait if they do not already. One that listens keeps its deadline.
+-- Make these jobs, which have no worker, wait if they do not already. A job that is `listening` for a signal or a child keeps
+-- its due time, which is its deadline.
 update rota_jobs
 set state = 'scheduled', not_before = due, due = :never, held_limit = null, held_key = null
 where id in :ids and waits > 0 and due <> :never and listening is null
@@ -327,8 +363,9 @@ where id in :ids and waits > 0 and due <> :never and listening is null
 delete from rota_links where job in :ids and name = '' and n = 0
 
 -- name: predecessors
--- The nearest earlier unfinished or halted job in the sequence of each of these jobs, if there is one. A halted job is the first.
--- For a debounced job, it is the unfinished job of its key that has started.
+-- Each of these jobs that has a sequence or is debounced, with its predecessor or null. The predecessor is the first of these
+-- that exists: the nearest earlier unfinished job of the sequence, the job that has halted the sequence, or the unfinished job
+-- with the same debounce key that has already started.
 select id, coalesce(
     (select e.id from rota_jobs as e where e.sequence = j.sequence and e.ticket < j.ticket order by e.ticket desc limit 1),
     (select id from rota_history where {is_halted} and sequence = j.sequence and ticket < j.ticket order by ticket desc limit 1),
@@ -338,7 +375,8 @@ from rota_jobs as j
 where id in :ids and coalesce(sequence, debounce_key) is not null
 
 -- name: blocking_halted
--- The oldest halted jobs whose sequence has unfinished ones. The inner limit cuts nothing, but keeps the subquery's own order.
+-- The oldest halted jobs whose sequence has unfinished jobs. `limit :never` is so large that it cuts nothing. It only makes the
+-- planner keep the subquery's own order.
 select id
 from (select id, sequence from rota_history where {is_halted} order by sequence, ticket limit :never) as h
 where (select true from rota_jobs where sequence = h.sequence limit 1)
@@ -370,6 +408,7 @@ job, n, is_strict, output, stage, parent, name, outcome, reason, result
 {no_job}, 0, false, false, 'counted'
 
 -- fragment: replace_kept
+-- If the parent already has a kept outcome, overwrite it.
 on conflict (job, name, n) do update set outcome = excluded.outcome, reason = excluded.reason, result = excluded.result
 
 -- name: keep_outcomes
@@ -408,8 +447,9 @@ limit :limit
 delete from rota_links where job = {no_job} and name in :names
 
 -- name: unsettled_counts
--- The number of jobs that `promote` would release or cancel although they are not due, and since when, by queue and task. A new
--- link has ended if its parent has.
+-- The number of jobs that `promote` would release or cancel although they are not due, and since when, by queue and task.
+-- `ended` counts each job's links that have ended but are not yet counted. That includes a new link whose parent has finished.
+-- `broken` counts the strict links among them whose parent did not succeed.
 with ended as (
     select job, count(*) as links, max((select finished_at from rota_history where id = l.parent)) as since,
            count(*) filter (

@@ -1,4 +1,7 @@
-"""Counts the links whose parents have finished and the new signals, and queues or cancels the jobs that waited."""
+"""Counts the links whose parents have finished and the new signals, and queues or cancels the jobs that waited.
+
+To count a link is to subtract it from the number of links that its job waits for. queries.sql describes the stages of links.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +29,7 @@ from rota.stores.sql.transitions import cancel_waiting
 _MAX_LINKS = 1_000
 """The most links to settle in one call."""
 _MAX_ROUNDS = 20
-"""The most transactions in one call. A cancellation moves down a chain by one job in each."""
+"""The most transactions in one call. In each transaction, a cancellation moves down a chain of followers by one job."""
 
 _ENVELOPE = envelope_name("")
 
@@ -40,7 +43,7 @@ class _Pending(NamedTuple):
     """A link that has yet to be settled."""
 
     address: object
-    """Where the database has its row. That changes when the row is written."""
+    """The physical address of the link's row. The address changes when the row is written."""
     link: NewLink
     stage: str
     outcome: State
@@ -48,9 +51,9 @@ class _Pending(NamedTuple):
 
 
 def settle(database: Database, now: Micros | None) -> Settlement:
-    """Settle a bounded number of links, and return how many, and how many jobs were queued.
+    """Settle a bounded number of links. Return the number of settled links and the number of queued jobs.
 
-    The transactions need not be durable: a link stays pending until the one that settles it is.
+    The transactions need not be durable: if a crash undoes one, its links are pending again.
     """
     links = queued = 0
     for _ in range(_MAX_ROUNDS):
@@ -59,6 +62,7 @@ def settle(database: Database, now: Micros | None) -> Settlement:
             done = Settlement(done.links + handed, done.queued + 1)
         links += done.links
         queued += done.queued
+        # Stop if no link is pending, if this round made no progress, or at the limit.
         if not (more and done.links) or links >= _MAX_LINKS:
             break
     return Settlement(links, queued)
@@ -72,7 +76,10 @@ def settle_if_pending(database: Database, now: Micros | None) -> None:
 
 
 def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Settlement, bool, bool]:
-    """Return what was settled, whether links are still pending, and whether envelopes may have been abandoned."""
+    """Settle up to `limit` links in one transaction.
+
+    Returns what was settled, whether links are still pending, and whether envelopes may have been abandoned.
+    """
     run = one_by_one(send)
     pending = []
     for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit}):
@@ -112,7 +119,11 @@ def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending
 
 
 def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[Settlement, list[NewLink]]:
-    """Count the links whose jobs are not locked. Also return the links that must lead to an earlier job of a sequence."""
+    """Count these ended links, and queue, wake or cancel their jobs.
+
+    A link stays pending if another transaction has locked its job. A link to a predecessor (link 0) is not counted if its job
+    must still wait for an earlier job of the sequence. The second result has the links to those earlier jobs.
+    """
     if not ended:
         return Settlement(0, 0), []
     jobs = {each.link.job for each in ended}
@@ -133,7 +144,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     )
     woken = later_results[: len(wakes)]
 
-    # A job that is neither locked nor busy has finished or was deleted.
+    # A job that is neither locked nor busy has finished or was deleted. An envelope that reached it late is abandoned now.
     with_envelopes = {each.link.job for each in ended if each.link.name.endswith(_ENVELOPE)}
     if late := with_envelopes - locked - busy:
         send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
@@ -141,16 +152,18 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
 
     relinked = [NewLink(id, AFTER, 0, other) for id, other in earlier.items()]
     queued = {id for rows in (released, *woken) for id, is_queued, *_ in rows if is_queued}
+    # A released job may be an item that fills its batch.
     if starts := start_calls((context for _, _, context in released), now):
         queued.update(id for rows in send(starts) for id, *_ in rows)
     return Settlement(len(counted), len(queued)), relinked
 
 
 def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tuple[set[str], set[str], dict[str, str]]:
-    """Lock the unfinished jobs of these links.
+    """Lock those of `jobs` that are unfinished, and return `locked`, `busy` and `earlier`.
 
-    Return those that are locked now, those that another transaction has locked, and the earlier job of a sequence that each
-    locked job must still wait for. There may be one, because a predecessor can be cancelled before its turn.
+    `locked` has the jobs that this transaction has locked now, and `busy` has the jobs that it could not lock. `earlier` maps a
+    locked job to an earlier job of its sequence that it must still wait for. Such a job can exist, because the direct
+    predecessor can be cancelled before its turn.
     """
     calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
     if in_sequence := [each.link.job for each in ended if each.link.n == 0]:
@@ -186,7 +199,8 @@ def _cancel_calls(causes: Mapping[str, tuple[str, str]], now: Micros | None) -> 
 def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
     """Return the queries that wake the jobs of these links.
 
-    A signal, or a child that did not succeed, always wakes its job. Any other child does so only as the last of its gather.
+    A signal always wakes its job, and so does a child that did not succeed. A child that succeeded wakes its job only if all
+    children of the same gather have finished.
     """
     by_gather: dict[str | None, set[str]] = {}
     for each in counted:
@@ -198,7 +212,10 @@ def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
 
 
 def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
-    """Cancel the jobs that these links lead to, and return the links, except those whose jobs are locked."""
+    """Cancel the children that these abandoned links lead to.
+
+    Returns the links that were dealt with. A link is left out if another transaction has locked its child.
+    """
     if not links:
         return []
     children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
@@ -209,9 +226,10 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
 
 
 def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
-    """Mark the parents of these links as awaited, or copy their outcomes. Return how many links had no locked parent.
+    """Store these links, and mark their unfinished parents as awaited. A link to a finished parent gets its outcome.
 
-    The predecessor of a debounced job is superseded if it waits to run again.
+    Returns the number of links that made progress, which excludes a link whose parent could not be locked. If the predecessor
+    of a debounced job waits to run again, that predecessor is superseded.
     """
     if not links:
         return 0
@@ -229,7 +247,7 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
 
 
 def _delete_orphans(run: Run, jobs: set[str]) -> None:
-    """Delete the links of those of these jobs that are gone. Such links were left only to cancel the job's children."""
+    """Delete the links of those of these jobs that no longer exist. The links had stayed only to cancel the jobs' children."""
     if jobs and (gone := jobs - {id for (id,) in run("existing_ids", {"ids": list(jobs)})}):
         run("delete_links", {"ids": list(gone), "name": _ENVELOPE})
 

@@ -29,6 +29,7 @@ class SqlHistory(SqlFeature):
         self, expected: str | None, version: HistoryRow, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]
     ) -> bool:
         def swap(run: Run) -> bool:
+            # A compare-and-swap of the row `version`. It fails if the row's data is not `expected`, where `None` means no row.
             if not run("add_history" if expected is None else "swap_history", asdict(version) | {"expected": expected}):
                 return False
             _write_history(run, delete, put)

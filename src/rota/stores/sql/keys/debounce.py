@@ -23,6 +23,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
         return None
     [[id, running, created_at, due, released_by, released_key, leader_context, now]] = found
     assert now is not None
+    # A job that runs, or may have steps, cannot be overwritten. It gives up its key to the new job.
     if running:
         yield "release_key", {"ids": [id]}
         return None
@@ -37,12 +38,13 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     for call in start_calls([job.context], now, id):
         yield call
     if callers:
-        # Partitions are left to their next recheck: every claim under the limit would wait for the caller's lock.
+        # The partitions are not rechecked here, because every claim under the limit would then wait for the caller's lock.
         yield "lock_holder", key
         return str(id)
     if released_by is not None:
         yield "recheck_partitions", {"partitions": as_json([(released_by, released_key)]), "now": now}
-    for call in start_calls([leader_context], now):  # the batch that it led may still be full
+    # If the overwritten job led a batch, that batch may still be full and need a new leader.
+    for call in start_calls([leader_context], now):
         yield call
     yield "notify_enqueued", {}
     return str(id)
@@ -51,7 +53,8 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
 def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) -> Steps[None]:
     """Make a job that was just inserted supersede the earlier job of its key, or else wait until that job has finished.
 
-    The caller's transaction only stores the link, because its locks would stall the workers. `promote` does the rest.
+    In the caller's transaction (`callers`), only the link is stored, because that transaction's locks would stall the workers.
+    `promote` does the rest.
     """
     found = yield "debounced_predecessor", {"task": job.task, "key": job.key, "job_id": job.id}
     if found:
@@ -62,6 +65,8 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
                 return
         yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
     elif callers:
+        # Above `read committed`, the caller's snapshot may hide a predecessor. A placeholder link then makes `promote` look for
+        # one.
         linked = yield "link_unseen_predecessor", {"job_id": job.id}
         if not linked:
             return

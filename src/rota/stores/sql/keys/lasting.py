@@ -1,7 +1,8 @@
 """Lasting keys in SQL: taking them with an insert, reading, pruning and importing them.
 
-An insert reserves a key as an expired one, which makes concurrent inserts wait, and confirms it once its job is added. So no
-key holds without a job, even if the caller commits after an error or a cancellation.
+An insert takes a key in two steps. It first reserves the key by storing it as already expired, which makes concurrent inserts
+of that key wait. Once the job is added, the insert confirms the key by setting the real expiry time. So no key holds without a
+job, even if the caller commits after an error or a cancellation.
 """
 
 from __future__ import annotations
@@ -40,7 +41,11 @@ class KeyEntry(Struct, frozen=True, array_like=True):
 def add_steps(
     jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], Steps[list[Inserted]]]
 ) -> Steps[list[Inserted]]:
-    """Insert with `add` the jobs that no lasting key stops, and store the keys of those that it adds."""
+    """Insert with `add` the jobs that no lasting key stops, and store the lasting keys of the added jobs.
+
+    Of several jobs with the same lasting key, only the first can be added. The result for a job with a lasting key has the id
+    of the job that holds the key, and `existed` is true if that is another job.
+    """
     firsts: dict[KeyName, NewJob] = {}
     for job in jobs:
         if name := _name(job):
@@ -61,7 +66,8 @@ def add_steps(
     entries = []
     for (task, key), job in reserved.items():
         holders[task, key] = results[job.id].id
-        if holders[task, key] == job.id:  # otherwise an unfinished job has it as its unique key
+        # If the ids differ, the job was not added: an unfinished job has the same key as its unique key.
+        if holders[task, key] == job.id:
             entries.append(KeyEntry(task, key, job.id, span=None if job.key_for == NEVER else job.key_for))
     if entries:
         yield "confirm_keys", {"entries": as_json(entries), "now": now}
@@ -78,7 +84,11 @@ def add_steps(
 def add_requests(
     run: Run, jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], list[Inserted]]
 ) -> list[Inserted]:
-    """Insert with `add` all jobs but those of repeated requests, and store the keys of the new requests."""
+    """Insert with `add` all jobs except the jobs of repeated requests, and store the keys of the new requests.
+
+    A request is repeated if its key is already stored, or if an earlier request in `jobs` has the same key. `request.first`,
+    the id of a request's first job, tells such requests apart.
+    """
     firsts = {job.request.key: job.request for job in reversed(jobs) if job.request}  # the first request with each key
     new_keys, ids = _reserve_requests(run, {key: request.first for key, request in firsts.items()})
     ids_by_position: dict[str, dict[int, str]] = {key: {} for key in new_keys}
@@ -113,10 +123,14 @@ def add_requests(
 
 
 def _reserve_requests(run: Run, first_jobs: Mapping[str, str]) -> tuple[list[str], dict[str, Sequence[str]]]:
-    """Reserve the keys of requests, each for its first job. Return the keys that are new, and the job ids of the others."""
+    """Reserve the key of each request for the request's first job.
+
+    Returns the keys that are new, and for each key that was already stored, the job ids of the original request.
+    """
     new: list[str] = []
     ids: dict[str, Sequence[str]] = {}
-    while left := sorted(first_jobs.keys() - ids.keys() - set(new)):  # a key may be pruned between two queries
+    # A key may be pruned between the two queries. It is then neither reserved nor found, and the loop tries it again.
+    while left := sorted(first_jobs.keys() - ids.keys() - set(new)):
         entries = as_json([(NO_TASK, key, first_jobs[key]) for key in left])
         reserved = {id for (id,) in run("reserve_keys", {"entries": entries})}
         new += [key for key in left if first_jobs[key] in reserved]
@@ -131,11 +145,12 @@ def key_of_row(row: Row) -> LastingKey:
 
 
 def _name(job: NewJob) -> KeyName | None:
+    """Return the task and the key of a job that has a lasting key, and otherwise `None`."""
     return None if job.key is None or job.key_for is None else (job.task, job.key)
 
 
 def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict[KeyName, str]]:
-    """Reserve the keys that are free, and return the holders of the others."""
+    """Reserve each key that is free or has expired. For each of the other keys, return the id of the job that holds it."""
     holders: dict[KeyName, str] = {}
     left = dict(sorted(jobs.items()))  # one order keeps concurrent batches from deadlocking
     while left:  # a key may be deleted or taken between two queries
@@ -148,7 +163,9 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
         for at, *fields in taken:
             key = key_of_row(fields)
             id = left[key.name].id
-            if key.holds_at(at) or (key.job == id and key.created_at):  # the latter is a repeated insert
+            # A confirmed key that names this very job comes from a repeated insert, and counts even if it has expired. A key
+            # that is only reserved has a `created_at` of 0.
+            if key.holds_at(at) or (key.job == id and key.created_at):
                 holders[key.name] = key.job
                 del left[key.name]
             elif (yield "reserve_expired_key", {"task": key.task, "key": key.key, "job_id": id, "now": at}):

@@ -1,4 +1,12 @@
 -- The queries of lasting keys. An entry is [task, key, job, created_at, expires_at, digest, jobs, span], and may end early.
+--
+-- `{key_entries}` turns the parameter `:entries` into rows. An insert first reserves a key, with both times set to 0 so that
+-- the key is expired, and confirms the key once its job is added.
+--
+-- In a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into
+-- text.
+--
+-- `where true` lets SQLite parse an `on conflict` that follows a `select`.
 
 -- fragment: key_columns
 -- The fields of `LastingKey`, as expressions, so that column converters on the caller's connection do not apply to them.
@@ -10,14 +18,14 @@ set job = excluded.job, created_at = excluded.created_at, expires_at = excluded.
     jobs = excluded.jobs
 
 -- name: reserve_keys
--- Add keys as expired ones, unless they are stored, and return the jobs of those that were added.
+-- Reserve the keys that are not stored yet, and return the job of each key that was reserved.
 insert into rota_keys (task, key, job, created_at, expires_at)
 select task, key, job, 0, 0 from ({key_entries}) as e where true
 on conflict do nothing
 returning cast(job as text)
 
 -- name: reserve_expired_key
--- Give a key to another job if it has expired. It stays expired.
+-- Reserve an expired key for another job. The key stays expired until it is confirmed.
 update rota_keys set job = :job_id, created_at = 0, expires_at = 0
 where task = :task and key = :key and expires_at <= :now
 returning 1
@@ -29,11 +37,11 @@ select task, key, job, :now, :now + span, digest, jobs from ({key_entries}) as e
 {or_replace_key}
 
 -- name: find_keys
--- The current time with each of these keys that is stored.
+-- Those of these keys that are stored. Each row begins with the current time.
 select :now, {key_columns} from ({key_entries}) as e {join_key_of_entry}
 
 -- name: list_keys
--- The keys that follow this one.
+-- A page of the keys, after `:task` and `:key`.
 select {key_columns} from rota_keys as k where (task, key) > (:task, :key) order by task, key limit :limit
 
 -- name: delete_key
@@ -47,11 +55,11 @@ select task, key, job, created_at, expires_at, digest, jobs from ({key_entries})
 {or_replace_key}
 
 -- name: extend_keys
--- Extend those of the first `limit` expired keys whose requests still have a job.
+-- Among the first `:limit` expired keys, extend each key of a request that still has a stored job.
 update rota_keys set expires_at = :now + :span where {first_expired_keys} and {request_has_job} returning 1
 
 -- name: prune_keys
--- Delete the others.
+-- Among the first `:limit` expired keys, delete the keys that `extend_keys` does not extend.
 delete from rota_keys where {first_expired_keys} and not {request_has_job} returning 1
 
 -- name: used_keys

@@ -1,7 +1,7 @@
 """Runs a claim under limits as a series of transactions that release held jobs and claim queued ones.
 
-Separate transactions keep the lock order. One that releases held jobs skips partitions that are locked. One that claims locks
-the partitions of its candidates in sorted order and waits for them.
+The transactions are separate to keep the lock order. A transaction that releases held jobs skips the partitions that are
+locked. A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
 """
 
 from __future__ import annotations
@@ -62,16 +62,21 @@ class _ReleasePlan(NamedTuple):
 
 
 def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: Micros | None) -> AdmissionResult:
-    """Implement `Store.admit`. An error may follow a committed claim, which the worker's next `reconcile` releases."""
+    """Implement `Store.admit`.
+
+    This may raise after one of its transactions has claimed jobs. The worker's next `reconcile` releases those jobs.
+    """
     context = AdmissionContext(request, limits, list(limits.sizes({})), now)
     if database.reads_before_locking:
         # Read before the check for due work, so that a partition that becomes due in between is not missed.
         available_at = database.read(*context.next_available)
         if not _has_work(database, context):
+            # Nothing was claimed or held, and there is nothing more to claim.
             return AdmissionResult([], {}, 0, False, False, time_until_available(available_at))
     claims: list[Claimed] = []
     permits: dict[str, Permits] = {}
-    multipliers: dict[Partition, int] = {}  # a partition whose released jobs did not start releases more the next time
+    # If the jobs that a partition released did not start there, it releases this many times more the next time.
+    multipliers: dict[Partition, int] = {}
     held = releases = 0
     limited = reserved = other_queues = False
     more = True
@@ -79,6 +84,7 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
     starts = None
     for _ in range(MAX_STEPS):
         step = database.fast_transaction(partial(claim, context, len(claims), limited, releases < MAX_RECHECKS))
+        # The step claimed nothing, because partitions must release their held jobs first. Then the claim is tried again.
         if step.due:
             releases += 1
             next_in = 0
@@ -94,6 +100,8 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
         for partition in step.skipped:
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
         may_release_more = step.skipped and releases < MAX_RECHECKS
+        # The loop goes on only through the `continue` below. A step that has reserved start times is the last, because another
+        # step would make those jobs late. So is a step after which the claimed arguments may have reached `max_bytes`.
         if step.exhausted and not may_release_more:
             more = other_queues
         elif step.starts is None and not request.may_be_cut(job.args for job in claims):
@@ -107,6 +115,7 @@ def reserve_starts(
     database: Database, jobs: Mapping[str, Sequence[Partition]], limits: Limits, now: Micros | None, costs: Costs
 ) -> Reserved:
     """Implement `ExtendedStore.reserve_starts`."""
+    # Nothing is claimed here, so the context gets an empty request.
     context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
     candidates = [Candidate(id, tuple(partitions), costs.get(id)) for id, partitions in jobs.items()]
 
@@ -128,7 +137,8 @@ def _has_work(database: Database, context: AdmissionContext) -> bool:
 def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Micros) -> int:
     """Return how many held jobs a partition of a rate limit releases.
 
-    Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn.
+    If jobs have costs and keys take turns, one job is released at a time. Otherwise a cheaper job could take the turn of a
+    costlier one.
     """
     one_at_a_time = rate.has_costs and request.rotation is not None and request.rotation.by_key
     most = 1 if one_at_a_time else max(1, request.starts or request.slots)
@@ -137,9 +147,10 @@ def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Mic
 
 
 def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition, int], send: Send, commit: Send) -> bool:
-    """Requeue as many held jobs as each due partition may have capacity for. Return whether any are in other queues.
+    """Requeue as many held jobs as each due partition may have capacity for.
 
-    If this worker knows a job's task but not the limit that holds it, the limit no longer applies and the job is released.
+    Returns whether any released job is in a queue that this request does not claim from. If this worker knows a job's task but
+    not the limit that holds the job, the limit no longer applies and the job is released.
     """
     request = context.request
     params = {"names": context.names, "worker": request.worker, "limit": _PARTITION_BATCH, "now": context.now}
@@ -161,6 +172,7 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
     results = send(calls)
     jobs = [job for result in results[: len(releases)] for job in result]
+    # If jobs of tasks that this worker skips were released, also release the jobs behind them.
     if by_count and rotation is None and request.skip_tasks:
         for skip in _further_skips(context, {task for _, task in jobs}, send):
             more = send([_release_call(partitions, count, skip=skip) for count, partitions in by_count.items()])
@@ -183,6 +195,7 @@ def _plan_release(
     now = locked.now
     for partition, state in locked.states.items():
         size = size_of(partition, sizes, state.usage)
+        # This is `now` if the partition has capacity, and `None` if a running job must end first.
         available_at = state.available_at(size, state.usage, now)
         starts = 1
         wanted = state.usage.wanted
@@ -192,6 +205,7 @@ def _plan_release(
                 available_at = now
                 wanted = None  # the job that wanted these units may be gone; if not, it is held again
             elif request.starts:
+                # A claim that reserves start times takes its jobs this much ahead.
                 available_at -= LEAD
         recheck_at = now + RECHECK_INTERVAL
         if size is None:
@@ -201,6 +215,7 @@ def _plan_release(
             free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else starts
             count = min(free_permits * multipliers.get(partition, 1), _RELEASE_BATCH)
             plan.by_count.setdefault(count, []).append(partition)
+            # If `_RELEASE_BATCH` has cut the release short, the partition stays due for the rest.
             if count < free_permits:
                 recheck_at = now
         elif available_at is not None:
@@ -229,10 +244,14 @@ def _release_in_turn_calls(
 
 
 def _further_skips(context: AdmissionContext, released: set[str], send: Send) -> list[list[str]]:
-    """Return the tasks to pass over in each further release, after one that chose jobs of the tasks `released`.
+    """Return, for each further release, the tasks that it must pass over.
 
-    Perhaps no claim takes a job that this worker skips, so the capacity would stay unused. The jobs behind it are released for
-    this worker. Behind a paused job, they are also released for the workers that skip only the paused tasks.
+    `released` has the tasks of the jobs that the first release chose. If this worker skips one of those tasks, perhaps no
+    worker claims the job, and the partition's capacity would stay unused. So a further release passes over all skipped tasks,
+    to find jobs for this worker.
+
+    If a released job's task is paused, another release comes before that one. It passes over only the paused tasks, to find
+    jobs for the workers that skip nothing else.
     """
     skipped = set[str]().union(*context.request.skip_tasks.values())
     if skipped.isdisjoint(released):
@@ -246,4 +265,8 @@ def _further_skips(context: AdmissionContext, released: set[str], send: Send) ->
 
 
 def _release_call(partitions: Sequence[Partition], many: int, worker: str | None = None, skip: Sequence[str] = ()) -> Call:
+    """Return the query that requeues the first `many` held jobs per queue of these partitions.
+
+    The tasks in `skip` are passed over. With `worker`, the tasks that this worker does not know are passed over too.
+    """
     return "release_held", {"partitions": partitions_json(partitions), "many": many, "worker": worker, "skip": as_json(skip)}

@@ -1,8 +1,8 @@
 """One transaction of a claim under limits: decides which of the first queued jobs start and which are held.
 
-It locks the partitions of its candidates in sorted order and waits for them. A partition that has released a job expects it to
-use the free capacity. If the job does not start there, the partition is marked for a recheck, because other jobs may be held
-behind it.
+The transaction locks the partitions of its candidates in sorted order, and waits for those locks. A partition that has released
+a job expects that job to use the free capacity. If the job does not start there, the partition is marked for a recheck, because
+other jobs may be held behind that job.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class ClaimStep(Struct, frozen=True):
     limited: bool = False
     """Whether any limit applied to a job."""
     reserved: bool = False
-    """Whether it stopped at a job that may not be prefetched."""
+    """Whether the claim stopped at a job that may not be prefetched."""
     exhausted: bool = False
     """Whether there is nothing more to claim."""
     due: bool = False
@@ -47,18 +47,24 @@ class ClaimStep(Struct, frozen=True):
     skipped: Sequence[Partition] = ()
     """Partitions that released jobs which then did not start there, so they may still have capacity."""
     next_in: Micros | None = None
+    """The time until a partition has capacity again; see `time_until_available`."""
     starts: Reserved | None = None
+    """The start times that were reserved for jobs under a rate limit."""
 
 
 def claim(
     context: AdmissionContext, claimed_so_far: int, limited: bool, may_release: bool, send: Send, commit: Send
 ) -> ClaimStep:
-    """Claim more jobs after `claimed_so_far`. `limited` is whether any limit has applied so far.
+    """Claim more jobs, after earlier transactions have claimed `claimed_so_far`.
 
-    The first batch of candidates is expected to fill the free slots. Later batches are larger if a job was held, or if no
-    job has limits and so they can be prefetched.
+    `limited` is whether any limit has applied so far. If `may_release` is true and a partition is due for a recheck, nothing is
+    claimed and the result has `due`.
+
+    The first batch of candidates is expected to fill the free slots. Later batches are larger if a job was held, or if no job
+    has limits and so the jobs can be prefetched.
     """
     request = context.request
+    # What remains of each number in the request; see `ClaimRequest`.
     left = request.limit - claimed_so_far
     slots = max(0, min(request.slots, request.limit) - claimed_so_far)
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
@@ -85,7 +91,8 @@ def claim(
     involved = {*last_held_by.values(), *(partition for needed in set(required.values()) for partition in needed)}
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
     by_key = request.rotation is not None and request.rotation.by_key
-    # Held jobs are released only `LEAD` ahead. Queued ones must not reserve their start times before that.
+    # Held jobs are released only `LEAD` before their start. If keys take turns or jobs have costs, queued jobs must not reserve
+    # start times further ahead than that, or they would overtake the held jobs. A partition that holds jobs has a `recheck_at`.
     held_jobs_go_first = (
         (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
     )
@@ -111,7 +118,8 @@ def claim(
         calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
     calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
     if stopped_early or skipped:
-        # Another worker may take the jobs that were locked but left, or those that will be released.
+        # Wake other workers. They may take the candidates that this claim locked but left, or the jobs that the skipped
+        # partitions will release.
         calls.append(("notify", {}))
     *_, available_at, due = commit([*calls, context.next_available, context.any_partition_due])
     is_full = len(admitted) >= left or (limited and len(admitted) >= slots)
@@ -129,13 +137,17 @@ def claim(
 
 
 def _note_holds(rotation: Rotation, jobs: Iterable[Claimed], held: Mapping[str, Partition]) -> None:
+    """Record in the worker's key spans that these jobs have moved to the partitions that now hold them."""
     for job in jobs:
         if job.id in held:
             note_move(rotation, job.task, Band(job.queue, job.priority, held[job.id]), Entry(job.fair or "", job.due, job.id))
 
 
 def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list[Candidate]:
-    """Return each job with its costs and partitions, among the limits that the worker knows. Most jobs share a cached tuple."""
+    """Return each job with its costs and its partitions, among the limits that the worker knows.
+
+    Most jobs have the same partitions, so the filtered tuples are cached and shared.
+    """
     cache: dict[tuple[Partition, ...], tuple[Partition, ...]] = {}
     limits = context.limits
     candidates = []
@@ -161,9 +173,10 @@ def _decide(
     starts: int,
     horizon: Micros,
 ) -> tuple[dict[str, None], dict[str, Partition], Admission]:
-    """Return the admitted jobs in order, the partition that holds each held job, and the rule's result.
+    """Return the admitted jobs in order, the partition that holds each held job, and the result of the rule `admit`.
 
-    Once the slots are full, jobs without limits are prefetched, up to the first job that has one.
+    The first result is a dict that serves as an ordered set. Once the slots are full, jobs without limits are prefetched, up to
+    the first job that has a limit.
     """
     admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts, horizon)
     admitted = dict.fromkeys(admission.admitted)
@@ -189,6 +202,7 @@ def _skipped_partitions(
         for id, partition in last_held_by.items()
         if (id in admitted and partition not in required[id]) or (id in held and held[id] != partition)
     }
+    # Only a partition that holds jobs has a `recheck_at`.
     return [partition for partition in sorted(unused) if locked.states[partition].recheck_at is not None]
 
 
@@ -240,8 +254,12 @@ def partition_update_calls(
 ) -> list[Call]:
     """Return the query that updates the partitions, if any of them changed.
 
-    `after` has the new usage of the partitions that were used. `holders` have just held a job, and `skipped` are as in
-    `ClaimStep`. `reserves` is whether claims reserve start times, for which a rate limit opens `LEAD` early.
+    `after` has the new usage of the partitions that were used. `holders` are the partitions that have just held a job, and
+    `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate limit opens `LEAD`
+    early.
+
+    Two times are computed for each partition. `opens_at` is when it gains capacity by the passing of time. `recheck_at` is when
+    it next tries to release held jobs, and is `None` if it holds none.
     """
     now = locked.now
     holders = set(holders)
@@ -261,12 +279,16 @@ def partition_update_calls(
                     recheck_at = now
         if partition in holders or partition in after:
             opens_at = available_at if available_at != now else None
+        # A partition whose capacity stayed unused is rechecked at once. Any other partition with held jobs is rechecked when it
+        # gains capacity, if not earlier.
         if partition in skipped and available_at == now:
             recheck_at = now
         elif partition in holders:
             recheck_at = min(at for at in (recheck_at, available_at, now + RECHECK_INTERVAL) if at is not None)
         elif recheck_at is not None and available_at is not None and available_at != now:
             recheck_at = min(recheck_at, available_at)
+        # A rate limit that was used also stores its last start. Otherwise the row is written only if one of its two times
+        # changed.
         if isinstance(size, Rate) and partition in after:
             updates.append(
                 PartitionUpdate(
@@ -290,7 +312,10 @@ def partition_update_calls(
 
 
 def time_until_available(available_at: Sequence[Row], due: Sequence[Row] = ()) -> Micros | None:
-    """Return the time until a partition has capacity again: 0 if one is due for a recheck, `None` if unknown."""
+    """Return the time until a partition has capacity again: 0 if one is due for a recheck, `None` if unknown.
+
+    The arguments are the rows of the queries `next_available` and `any_partition_due`.
+    """
     at, now = available_at[0]
     if due:
         return 0

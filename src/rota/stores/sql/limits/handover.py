@@ -14,7 +14,8 @@ from rota.stores.sql.rows import as_json, claim_bounds
 def handover_calls(completions: Sequence[Completion], request: ClaimRequest, terms: Handover, now: Micros | None) -> list[Call]:
     """Return the queries to run after the completions, in place of `release_permits_calls`.
 
-    The partitions are locked by a query of their own, so that the handover's snapshot has every earlier claim in them.
+    A separate query locks the partitions first. The handover's statement then takes its snapshot after the locks, and so sees
+    every earlier claim in those partitions.
     """
     freed = {partition for completion in completions for partition in completion.places}
     cooldowns = [(*partition, completion.closes_for) for completion in completions for partition in completion.closes]
@@ -22,6 +23,7 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
     calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
     if cooldowns:
         calls.append(("start_cooldown", {"cooldowns": as_json(cooldowns), "now": now}))
+    # The partitions of limits that the handover does not cover are marked for a recheck, as usual.
     if others := sorted((name, key) for name, key in freed if name not in terms.limits):
         calls.append(("recheck_partitions", {"partitions": as_json(others), "now": now}))
     handed_over = [(name, key, *terms.limits[name]) for name, key in freed if name in terms.limits]

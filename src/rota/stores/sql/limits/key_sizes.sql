@@ -1,7 +1,8 @@
 -- The sizes of single keys of limits.
 
 -- fragment: key_size
--- The size of the key of the partition `r`, or null.
+-- The size that was set for the key of the partition `r`, or null. If none was set for the key as it is stored, the key is
+-- looked up again without its surrounding double quotes.
 coalesce((select size from rota_key_sizes as s where s.name = r.name and s.key = r.key),
          (select size from rota_key_sizes as s where s.name = r.name and s.key = trim(r.key, '"')))
 
@@ -10,7 +11,7 @@ coalesce((select size from rota_key_sizes as s where s.name = r.name and s.key =
 select r.name, r.key, {key_size} from ({size_entries}) as r
 
 -- name: list_key_sizes
--- The sizes that follow this one.
+-- A page of the sizes, after `:name` and `:key`.
 select name, key, size from rota_key_sizes where (name, key) > (:name, :key) order by name, key limit :limit
 
 -- name: set_key_sizes

@@ -1,8 +1,11 @@
 """Finds the fairness keys that have jobs to claim, in a band that has many jobs of skipped tasks.
 
-No index has both the key and the task, so every round of turns would read those jobs. Instead, a worker reads the band now and
-then, and remembers where each key's other jobs are. In between, it reads only the jobs that were added at the end. A job that
-arrives with an earlier due time gets its turn after the next full read, or as one of the oldest jobs.
+A band is the waiting jobs of one queue and priority. No index has both the key and the task, so every round of turns would read
+the skipped jobs. Instead, a worker reads the whole band now and then. For each key it remembers a span: the range of positions
+in which the key's jobs lie, not counting skipped jobs. A position is a due time and an id.
+
+Between these full reads, the worker reads only the jobs that were added at the end of the band. A job that arrives with an
+earlier due time gets its turn after the next full read, or as one of the oldest jobs.
 """
 
 from __future__ import annotations
@@ -15,18 +18,19 @@ from rota.stores.sql.feature import MIN_ID
 from rota.stores.sql.rows import as_json
 
 RESCAN_INTERVAL = 1.0
-"""The least seconds between searches of a whole band. They find the jobs that were committed late."""
+"""The minimum time, in seconds, between full reads of a band. These reads find the jobs that were committed late."""
 RESCAN_SHARE = 0.05
-"""The largest fraction of a worker's time that those searches may take."""
+"""The largest fraction of a worker's time that full reads may take."""
 _MAX_SKIPPED = 200
-"""Turns step over this many skipped jobs without spans."""
+"""Spans are not used for a band that has at most this many skipped jobs. The turns simply step over those jobs."""
 _MAX_KEYS = 1_000
-"""A band with this many keys has no spans either, because all the jobs of a round share the cost of the skipped ones."""
+"""Spans are not used for a band with this many keys, because all jobs of a round share the cost of the skipped jobs."""
 _START = (-(2**63), MIN_ID)
+"""A position before every job."""
 
 
 def survey(suffix: str, params: Params, send: Send) -> KeySpans:
-    """Read a whole band. `suffix` and `params` are those of its query `next_in_turn`."""
+    """Read a whole band, and return its spans. `suffix` and `params` are those of the band's query `next_in_turn`."""
     began = monotonic()
     spans = KeySpans(_START)
     skipped = extend(spans, suffix, params, send)
@@ -37,7 +41,7 @@ def survey(suffix: str, params: Params, send: Send) -> KeySpans:
 
 
 def extend(spans: KeySpans, suffix: str, params: Params, send: Send) -> int:
-    """Add the jobs after `spans.end`, and return how many of them are skipped."""
+    """Widen the spans by the jobs after `spans.end`, and return how many of those jobs are skipped."""
     since, since_id = spans.end
     params = {**params, "since": since, "since_id": since_id, "limit": _MAX_KEYS + 1}
     # The end is read first, so that a job that arrives between the two queries is not missed.
@@ -45,6 +49,7 @@ def extend(spans: KeySpans, suffix: str, params: Params, send: Send) -> int:
     spans.end = (due, id)
     skipped = 0
     for key, count, first_due, last_due in rows:
+        # The row without a key counts the skipped jobs.
         if key is None:
             skipped = count
         else:
@@ -61,6 +66,7 @@ def widen(spans: KeySpans, key: str, first: tuple[Micros, str], last_due: Micros
 
 
 def forget_expired(rotation: Rotation) -> None:
+    """Delete the spans that are due for another full read."""
     now = monotonic()
     for band, by_skip in list(rotation.key_spans.items()):
         if current := {skip: spans for skip, spans in by_skip.items() if spans.expires_at > now}:
@@ -70,7 +76,10 @@ def forget_expired(rotation: Rotation) -> None:
 
 
 def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Params, send: Send) -> str:
-    """Return the spans of the first `wanted` keys after `after` that still have jobs, as JSON. Forget those that have none."""
+    """Return, as JSON, the spans of the first `wanted` keys after `after` that still have jobs.
+
+    Each span that is checked then begins at its key's first remaining job. A key that has no job left is forgotten.
+    """
     keys = sorted(spans.by_key, key=lambda key: (key <= after, key))  # wraps around after the last key
     found: list[str] = []
     count = wanted
@@ -83,6 +92,7 @@ def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Par
             else:
                 spans.by_key[key] = KeySpan((due, id), spans.by_key[key].last_due)
         found += [key for key in asked if key in spans.by_key]
+        # If some keys had no jobs left, the next query checks twice as many.
         count *= 2
     return _spans_json(spans, found[:wanted])
 

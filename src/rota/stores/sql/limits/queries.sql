@@ -1,4 +1,7 @@
 -- The queries for limits and their partitions.
+--
+-- rota_rooms has the partitions, and `look_at` is the time of a partition's next recheck. `held_limit` and `held_key` name the
+-- partition that holds a job. A released job keeps them until it is claimed.
 
 -- name: overrides
 -- The limit sizes that were set at run time.

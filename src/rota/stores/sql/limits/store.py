@@ -31,7 +31,10 @@ class SqlLimits(SqlFeature):
         return admit_jobs(self._database, ask, limits, now)
 
     def _recheck_behind_skipped(self, request: ClaimRequest, now: Micros | None) -> None:
-        """When a worker begins to skip a task, recheck all partitions: some may count on a released job of it to start."""
+        """Recheck all partitions when a worker begins to skip a task.
+
+        A partition may have released a job of that task, and be waiting for that job to start.
+        """
         skipped = set[str]().union(*request.skip_tasks.values())
         if not skipped.issubset(self._skipped_by.get(request.worker, ())):
             self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
@@ -46,6 +49,7 @@ class SqlLimits(SqlFeature):
         self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None = None
     ) -> dict[Partition, int]:
         """Implement `ExtendedStore.adjust_costs`."""
+        # Nothing is claimed here, so the context gets an empty request.
         context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
 
         def apply(send: Send, commit: Send) -> dict[Partition, int]:
@@ -66,7 +70,8 @@ class SqlLimits(SqlFeature):
     def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
         change: Call = ("clear_override", {"name": name}) if size is None else ("override", {"name": name, "size": f"{size}"})
         self._database.send([change])
-        # A concurrent claim holds jobs under the partition's lock, and any claim that locks it later sees the new size.
+        # The recheck follows in a second transaction. A concurrent claim holds jobs only while it has the partition's lock, so
+        # the recheck waits for that claim. Any claim that locks the partition later sees the new size.
         self._database.transaction(lambda run: transitions.recheck_limit(run, name, now))
 
     def overrides(self) -> dict[str, Size]:

@@ -1,7 +1,8 @@
 """Chooses the jobs of a claim, and the held jobs to release, so that fairness keys and weighted queues take turns.
 
-Both begin with the oldest jobs, as without turns. Those decide how many jobs each band supplies. If the band may have more, its
-keys are then read in turn. The oldest jobs remain candidates, so no job depends on a position to be found.
+A band is the waiting jobs of one queue and priority. A claim and a release both begin by reading the oldest jobs, as they would
+without turns. Those jobs decide how many jobs each band supplies. If a band may have more jobs than were read, its keys are
+then read in turn. The oldest jobs remain candidates, so a job is found even if a remembered search position has passed it.
 """
 
 from __future__ import annotations
@@ -40,11 +41,12 @@ class Band(NamedTuple):
 
     @property
     def label(self) -> str:
+        """The name under which a partition remembers the band's last turn."""
         return f"{self.priority} {self.queue}"
 
     @property
     def suffix(self) -> str:
-        """Ends the names of its queries."""
+        """The ending of the names of the band's queries."""
         return "" if self.partition is None else AMONG_HELD
 
 
@@ -54,7 +56,7 @@ class Candidates(NamedTuple):
     jobs: list[Claimed]
     last_held_by: dict[str, Partition]
     all_seen: bool
-    """Whether there are no others."""
+    """Whether there are no further queued jobs."""
 
 
 class _HeldJob(NamedTuple):
@@ -91,9 +93,11 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
     if rotation is not None and rotation.weights:
         jobs = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
     if rotation is not None and rotation.by_key:
+        # In a list that was cut off, only the bands of the lowest priority can have further jobs.
         longer = {Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
         ids = _ids_in_turn(request, rotation, jobs, oldest, longer, send)
         by_id = {job.id: job for job in oldest}
+        # The turns may have chosen jobs that are not among the oldest, whose rows have yet to be read.
         if others := [id for id in ids if id not in by_id]:
             params = {"ids": others, "queues": [], "limit": len(others), "now": context.now} | claim_bounds(request)
             [rows] = send([("candidates_chosen", params)])
@@ -107,7 +111,10 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
 
 
 def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], skip: Sequence[str], send: Send) -> list[str]:
-    """Lock this many held jobs per queue of these locked partitions, with keys taking turns, and return their ids."""
+    """Lock held jobs of these locked partitions, with keys taking turns, and return their ids.
+
+    `by_count` groups the partitions by the number of jobs to choose per queue. The tasks in `skip` are passed over.
+    """
     calls = [
         ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None, "skip": as_json(skip)})
         for n, each in by_count.items()
@@ -121,7 +128,9 @@ def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]]
             found = list(group)
             lowest_priority = found[-1].priority
             for job in found:
-                # With fewer jobs there is no choice. With more, some are joined by open transactions and cannot start yet.
+                # Keys take turns only in the lowest priority, and only if exactly `many` jobs were found. With fewer jobs there
+                # is no choice. With more, open transactions have locked some of them through their unique keys, and those
+                # cannot start yet.
                 if len(found) == many and job.priority == lowest_priority:
                     band = Band(queue, job.priority, Partition(name, key))
                     oldest.setdefault(band, []).append(Entry(job.fairness_key, job.due, job.id))
@@ -138,7 +147,10 @@ def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]]
 
 
 def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send) -> list[Call]:
-    """Return the queries that record that these jobs have had their turns in the locked partitions that released them."""
+    """Return the queries that record that these jobs have had their turns.
+
+    Each job comes with the partition that released it, which must be locked.
+    """
     turns = _partition_turns({partition for _, partition in released}, send)
     for job, partition in released:
         label = Band(job.queue, job.priority).label
@@ -151,7 +163,10 @@ def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send)
 
 
 def note_move(rotation: Rotation, task: str, band: Band, entry: Entry) -> None:
-    """Record that a job is held or released into this band, so that its turn does not wait for the next search of the band."""
+    """Add a job that has just been held or released to the key spans of its new band.
+
+    Otherwise the job's turn would have to wait for the next full read of that band.
+    """
     for skip, spans in rotation.key_spans.get(band, {}).items():
         if entry.key and task not in skip:
             key_spans.widen(spans, entry.key, (entry.due, entry.id), entry.due)
@@ -169,7 +184,10 @@ def _ids_in_turn(
     longer: set[Band],
     send: Send,
 ) -> list[str]:
-    """Replace each of `jobs` by the next job of its band. The bands in `longer` may have more jobs than `oldest`."""
+    """Return the ids to claim: each of `jobs` is replaced by the job of the same band whose turn is next.
+
+    `oldest` has all jobs that were read so far. The bands in `longer` may have further jobs, and are read again by key.
+    """
     bands = [Band(job.queue, job.priority) for job in jobs]
     wanted = Counter(bands)
     entries: dict[Band, list[Entry]] = {band: [] for band in wanted}
@@ -197,7 +215,11 @@ def _read_in_turn(
     skip_tasks: Mapping[str, Sequence[str]],
     send: Send,
 ) -> dict[Band, list[str]]:
-    """Return the next ids of each band. There are fewer than wanted if some keys have too few jobs for all rounds."""
+    """Return the ids of each band's next jobs, in the order of their turns.
+
+    `oldest` has each band's oldest jobs, `wanted` the number of jobs that it should supply, and `last` the key that had its
+    last turn. A band returns fewer ids than wanted if some keys have too few jobs for all rounds.
+    """
     if not oldest:
         return {}
     began = monotonic()
@@ -224,13 +246,16 @@ def _read_in_turn(
         else:
             calls.append(("next_in_turn" + band.suffix, params))
     results = send(calls)
-    if not positions:  # this was a search from the start, and those may take only a share of the time
+    # Without positions, this search began at the start of each band. Such searches may take only a share of the worker's time,
+    # so a slow one postpones the next.
+    if not positions:
         rotation.rescan_at = max(rotation.rescan_at, began + (monotonic() - began) / key_spans.RESCAN_SHARE)
     chosen = {}
     for (band, entries), rows in zip(oldest.items(), results, strict=True):
         found = [Entry(key, due, id) for key, due, id, _ in rows if key is not None]
         # One row has a null key. It has the position of the band's last job and the number of rounds.
         band_end, rounds = next(((due, id), rounds) for key, due, id, rounds in rows if key is None)
+        # The jobs without a fairness key take turns under the empty key.
         keyless = [(entry.due, entry.id) for entry in found if entry.key == ""]
         positions[band, skips[band]] = min(keyless, default=band_end)
         chosen[band] = by_key([*entries, *found], last[band], int(rounds))

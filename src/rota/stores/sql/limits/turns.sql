@@ -1,4 +1,10 @@
 -- The queries for taking turns between fairness keys; see limits/turns.py.
+--
+-- The column `fair` is a job's fairness key. A job's position is its due time and its id. Each query over a band has a twin
+-- whose name ends in `_among_held`. The twin has the same text, but uses the fragments with that ending, and so reads the jobs
+-- that one partition holds instead of the queued jobs.
+--
+-- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column.
 
 -- fragment: has_band_state
 -- A band is the jobs of one queue and priority that are queued, or that one partition holds.
@@ -8,7 +14,7 @@ state = 'queued' and worker is null
 state = 'held' and held_limit = :name and held_key = :key
 
 -- fragment: has_band_state_unindexed
--- The same, in a form that no index by state can serve.
+-- Like `has_band_state`, in a form that no index by state can serve.
 state || '' = 'queued' and worker is null
 
 -- fragment: has_band_state_unindexed_among_held
@@ -19,21 +25,24 @@ state || '' = 'held' and held_limit = :name and held_key = :key
 {has_band_state} and queue = :queue and priority = :priority
 
 -- fragment: in_band_with_key
--- The same for a job with a key, in a form that only the indexes by key can serve.
+-- Whether a job with a fairness key waits in the band, in a form that only the indexes by key can serve.
 {has_band_state_unindexed} and queue = :queue and priority = :priority and fair is not null
 
 -- fragment: may_take_turn
--- Whether a job gives its key a turn. `since` and `since_id` are the position of the band's first job. On Postgres, they spare
--- the table a visit for each dead entry before it.
+-- Whether a job gives its key a turn. `:since` and `:since_id` are the position of the band's first job. On Postgres, that
+-- bound saves a visit to the table for each dead index entry before the position.
 {in_band_with_key} and (due, id) >= (:since, :since_id) and {is_not_skipped}
 
 -- fragment: in_key_span
--- Whether a job is one to take for a row of `keys`.
+-- Whether a job has the key of the current row of `keys`, lies in that key's span, and is not skipped.
 {in_band_with_key} and fair = keys.name and (due, id) >= (keys.since, keys.since_id) and due <= keys.last_due and {is_not_skipped}
 
 -- fragment: next_keys
--- Defines `keys`, the first `many` fairness keys after `after`, wrapping around, and `rounds`, in which they could supply `many`
--- jobs. The keys are found with a skip scan of the index.
+-- Defines two tables. `keys` has the first `:many` fairness keys after `:after`, wrapping around. `rounds` has the number of
+-- rounds in which those keys could supply `:many` jobs.
+--
+-- The keys are found with a skip scan of the index: each recursive step looks up the next key. `later` finds the keys after
+-- `:after`. If those are too few, `earlier` goes on from the first key.
 with recursive later (name, number) as (
     select (select fair from rota_jobs where {may_take_turn} and fair > :after order by fair limit 1), 1
     union all
@@ -57,7 +66,7 @@ with recursive later (name, number) as (
 ), rounds (number) as ({rounds})
 
 -- fragment: given_keys
--- Defines the same from `entries`: [key, due, id, last due].
+-- Defines `keys` and `rounds` like `next_keys`, but from the spans in `:entries`: [key, due, id, last due].
 with keys (name, since, since_id, last_due) as materialized ({span_entries}), rounds (number) as ({rounds})
 
 -- fragment: rounds
@@ -65,7 +74,8 @@ with keys (name, since, since_id, last_due) as materialized ({span_entries}), ro
 select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
 
 -- fragment: first_without_key
--- No index has only these jobs, so the search passes those with a key, from the position `first_due`, `job_id`.
+-- The band's first jobs that have no fairness key, one for each round. No index has only these jobs, so the search has to step
+-- over the jobs with a key. It resumes at the position `:first_due`, `:job_id`.
 select '' as fair, due, id, task
 from rota_jobs
 where {in_band} and fair is null and (due, id) >= (:first_due, :job_id) and {is_not_skipped}
@@ -73,7 +83,7 @@ order by due, id
 limit (select number from rounds)
 
 -- fragment: band_end
--- The row without a key in the result of `next_in_turn`.
+-- The extra row in the result of `next_in_turn`, which has a null key.
 select cast(null as text), due, id, cast((select number from rounds) as text)
 from ({last_in_band}) as newest
 
@@ -95,8 +105,8 @@ select name,
 from keys
 
 -- name: next_in_turn
--- The first jobs of the next keys, as [key, due, id, task]. A row without a key has the position of the band's last job, and the
--- number of rounds in place of the task. The tasks in `skip` are passed over.
+-- The first jobs of the next keys, as [key, due, id, task]. The tasks in `:skip` are passed over. One extra row has a null key,
+-- the position of the band's last job, and the number of rounds in place of the task.
 {next_keys}
 {first_of_keys}
 
@@ -152,7 +162,7 @@ update rota_jobs set state = 'queued' where id in :ids returning queue, task
 select turns from rota_rooms where name = :name and key = :key
 
 -- name: set_partition_turns
--- Record that in a locked partition.
+-- Record which fairness keys had the last turns in a locked partition.
 update rota_rooms set turns = :turns where name = :name and key = :key
 
 -- name: backlogs

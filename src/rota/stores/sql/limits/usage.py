@@ -22,13 +22,13 @@ RECHECK_INTERVAL: Micros = 60 * SECOND
 """The longest time between two rechecks of a partition that holds jobs."""
 
 _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
-"""The same for a partition in which an adopted job runs, because its worker does not report when it ends."""
+"""The time between rechecks of a partition in which an adopted job runs. That job's worker does not report when it ends."""
 
 _key_size = lru_cache(256)(read_size)
-"""Many keys share a few sizes."""
+"""Parses the size of a key. It is cached, because many keys share a few sizes."""
 
 _ALWAYS_COUNT = -1
-"""A threshold below any number of permits, so that they are always verified against the running jobs."""
+"""A threshold below any number of permits, so that the running jobs are always counted."""
 
 
 class AdmissionContext(Struct, frozen=True):
@@ -62,7 +62,10 @@ class PartitionState(Struct, frozen=True):
     """Whether an adopted job is among the running jobs that were counted."""
 
     def available_at(self, size: Size | None, usage: Usage, now: Micros) -> Micros | None:
-        """Return when it next has capacity at this usage, or `None` if a job must end first, which its worker reports."""
+        """Return when the partition next has capacity at this usage.
+
+        Returns `None` if a running job must end first. That job's worker reports the end, so no timer is needed.
+        """
         at = now if size is None else admission.opens_at(size, usage, now)
         return now + _ADOPTED_RECHECK_INTERVAL if at is None and self.adopted else at
 
@@ -102,8 +105,9 @@ def lock_partitions(
 ) -> tuple[Mapping[str, Size], LockedPartitions]:
     """Lock the partitions in sorted order, and only then read their sizes, their usage and the time.
 
-    Running jobs are not counted in a partition that certainly has capacity for `job_count` more. The first read assumes the
-    declared sizes, and is repeated if an override or a key's size is smaller.
+    A stored permit may belong to a job that has ended, so the exact usage takes a count of the running jobs. That count is
+    skipped in a partition that certainly has capacity for `job_count` more jobs. The first read judges that by the declared
+    sizes, and is repeated if an override or a key's size is smaller.
     """
     if not (partitions := sorted(involved)):
         return {}, LockedPartitions({}, (), 0)

@@ -1,7 +1,13 @@
 -- The queries of the logs of jobs. An entry is a `LogRow`: [job, claim, attempt, data].
+--
+-- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
+-- `(select true from ...) is null` is like `not exists`.
+--
+-- `where true` lets SQLite parse an `on conflict` that follows a `select`.
 
 -- fragment: log_is_current
--- Whether the worker has or had the last claim of the entry `e`. The job may have finished, or wait for its next attempt.
+-- Whether the entry `e` belongs to its job's latest claim, and no other worker has the job. The job may be running, have
+-- finished, or wait for its next attempt.
 (
     (select true from rota_jobs where id = e.job and (worker = :worker or worker is null) and claim = e.claim) is not null
     or (select true from rota_history where id = e.job and worker = :worker and claim = e.claim) is not null
@@ -18,7 +24,7 @@ on conflict (job, claim) do update set attempt = excluded.attempt, data = exclud
 delete from rota_logs as e where job = :job_id and claim = :number and {log_is_current}
 
 -- name: trim_logs
--- Keep only the last logs of these jobs.
+-- Keep only the last `:limit` logs of each of these jobs. The subquery finds the newest log that is too old to keep.
 delete from rota_logs as e
 where job in :ids and claim <= (select claim from rota_logs where job = e.job order by claim desc limit 1 offset :limit)
 
@@ -33,7 +39,7 @@ select job, claim, attempt, data from ({log_entries}) as e where true
 on conflict (job, claim) do update set attempt = excluded.attempt, data = excluded.data
 
 -- name: logged_jobs
--- A page of the jobs that have logs, each with whether it is gone.
+-- A page of the jobs that have logs, after the id `:before`. Each row also has whether the job no longer exists.
 select job, (select true from rota_jobs where id = e.job) is null and (select true from rota_history where id = e.job) is null
 from rota_logs as e
 where job > :before

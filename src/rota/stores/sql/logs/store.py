@@ -12,6 +12,7 @@ from rota.stores.sql.feature import MIN_ID, SqlFeature
 
 class SqlLogs(SqlFeature):
     _last_swept = MIN_ID
+    """The job id after which the next `sweep_logs` goes on. After the last page, the sweep starts over."""
 
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         calls: list[Call] = [
@@ -19,6 +20,7 @@ class SqlLogs(SqlFeature):
         ]
         if saved := [log for log in logs if log.data]:
             calls.append(("save_logs", {"worker": worker, "entries": rows.as_json(saved)}))
+        # Only a job with more than `MAX_RUNS` claims can have too many logs.
         if many := [log.job for log in saved if log.claim > MAX_RUNS]:
             calls.append(("trim_logs", {"ids": many, "limit": MAX_RUNS}))
         if calls:

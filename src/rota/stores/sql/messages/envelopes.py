@@ -1,7 +1,11 @@
-"""Posts messages to a key in a SQL database, and hands those that a job has left unread to the key's next job.
+"""Posts messages to a key in a SQL database, and hands the messages that a job has left unread to the key's next job.
 
-The write that ends a job marks its envelopes as abandoned. The next `promote` or post to that key delivers them. Neither a
-sender nor a worker then waits for the other's transaction, and an envelope may be committed after its job has ended.
+Each such message has an envelope, which has all that it takes to deliver the message to another job. A key's holder is the
+unfinished job that has the key.
+
+The write that ends a job marks the job's envelopes as abandoned. The next `promote`, or the next post to that key, delivers
+them. So neither a sender nor a worker waits for the other's transaction, and an envelope may be committed after its job has
+ended.
 """
 
 from __future__ import annotations
@@ -34,6 +38,7 @@ from rota.stores.sql.messages.inbox import append_steps
 from rota.stores.sql.rows import as_json
 
 _ALL = {"name": envelope_name("")}
+"""The parameter that selects the envelopes of all inboxes: the ending that their names share."""
 _decode = msgspec.json.Decoder(Envelope).decode
 
 
@@ -56,14 +61,15 @@ class _Abandoned(NamedTuple):
 
     @property
     def moves(self) -> bool:
-        """Whether it goes to the key's next job.
+        """Whether the message goes to the key's next job, which requires that its own job succeeded.
 
-        The message that started a job stays, or a task that never reads it would run forever.
+        The message that started a job never moves. Otherwise a task that never reads that message would run forever.
         """
         return self.outcome == State.SUCCEEDED and self.envelope.job.id != self.job
 
     @property
     def address(self) -> dict[str, object]:
+        """The parameters that select this envelope's row. The queries take the arrival as `until`."""
         return {"job_id": self.job, "name": self.name, "number": self.n, "until": self.arrival}
 
 
@@ -77,12 +83,14 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
         id_holders = yield from lasting.reserve_steps({(NO_TASK, id_key): new}, now)
         if id_holders:
             return Delivery(Posted.DUPLICATE)
-    # The holder is read first. If it ends after this, the new message is abandoned too, and so overtakes none.
+    # The holder is read before the abandoned envelopes. If the holder ends after this read, the new message is abandoned with
+    # the holder's other messages, and so overtakes none of them.
     holder = yield from _holder(envelope)
     rows = yield "abandoned_envelopes", _ALL
     earlier = [each for each in _abandoned(rows) if each.key == (new.task, new.key)]
     if any(each.outcome == State.SUCCEEDED for each in earlier):
-        # The holder may have had them and just ended, and would refuse them as duplicates.
+        # The job that was read as the holder may be the one that has just ended and abandoned these messages. It would refuse
+        # them as duplicates.
         holder = None
     holder = yield from _move_steps(earlier, holder, now, may_lock)
     delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
@@ -93,7 +101,10 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
 
 
 def hand_over(database: Database, now: Micros | None) -> int:
-    """Settle the abandoned envelopes, and return how many inboxes had some. A key that a transaction has locked is left."""
+    """Settle the abandoned envelopes, and return how many inboxes had some.
+
+    A key that another transaction has locked is left for a later call.
+    """
     by_key: dict[KeyName, list[_Abandoned]] = {}
     for each in _abandoned(database.read("abandoned_envelopes", _ALL)):
         by_key.setdefault(each.key, []).append(each)
@@ -114,15 +125,20 @@ def hand_over_for_transfer(database: Database, lock_id: str) -> None:
 
 
 def _abandoned(rows: Sequence[Row]) -> list[_Abandoned]:
+    """Convert rows of abandoned envelopes, and sort them by arrival."""
     found = (_Abandoned(job, name, n, _decode(text), *rest) for job, name, n, text, *rest in rows)
     return sorted(found, key=attrgetter("arrival", "job", "name", "n"))
 
 
 def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[Undelivered]:
-    """Settle the envelopes of one key."""
+    """Settle the abandoned envelopes of one key, and return the messages that go to no other job.
+
+    An envelope that does not move stays with its job, or is deleted if that job is no longer stored.
+    """
     run("brief_locks", {})
     run_steps(run, _lock_steps(group[0].key))
-    # The sender that had the lock may have added an envelope. Left behind, it could overtake these when they move again.
+    # Read the envelopes again, because a sender that had the lock may have added one. If that envelope were left behind, it
+    # could overtake the others when they move again.
     heads = [each for each in _abandoned(run("abandoned_envelopes", _ALL)) if each.key == group[0].key]
     run_steps(run, _move_steps(heads, None, now, may_lock=True))
     undelivered = []
@@ -142,7 +158,9 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
 def _lock_steps(key: KeyName) -> Steps[None]:
     """Lock a key until the transaction ends, by inserting a row and deleting it again.
 
-    Otherwise another transaction could start a job with earlier messages, which ends and leaves them behind a later one.
+    Another transaction's insert of the same row waits until this transaction ends, although the row is deleted. Without the
+    lock, another transaction could start a job with earlier messages. If that job ended without reading them, they would be
+    delivered after a later message.
     """
     name = "lock " + sha256(as_json(key).encode(errors="surrogatepass")).hexdigest()
     yield "lock_key", {"name": name}
@@ -150,7 +168,7 @@ def _lock_steps(key: KeyName) -> Steps[None]:
 
 
 def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
-    """Return all abandoned envelopes of the jobs that have these."""
+    """Return all abandoned envelopes of the jobs to which `heads` belong."""
     if not heads:
         return []
     rows = yield "abandoned_envelopes_of", _ALL | {"ids": list({each.job for each in heads})}
@@ -158,9 +176,10 @@ def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
 
 
 def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
-    """Deliver those of a key's envelopes that move, and return its holder. Deleting an envelope claims it.
+    """Deliver those of a key's abandoned envelopes that move, and return the key's holder afterwards.
 
-    `heads` has the first of each inbox. Usually a new job gets all the envelopes of one, which takes a few statements.
+    `heads` has the first envelope of each inbox. Usually all envelopes come from one job and go to a new job, which takes only
+    a few statements. Otherwise they are delivered one by one, each by the transaction that succeeds in deleting it.
     """
     if holder is None and heads and all(each.moves and each.job == heads[0].job for each in heads):
         [inserted] = yield from insert_steps([heads[0].envelope.job], now)
@@ -181,13 +200,15 @@ def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | N
 
 
 def _move_all_steps(heads: Sequence[_Abandoned], successor: str, now: Micros | None) -> Steps[None]:
+    """Move all abandoned envelopes of one job to the new job `successor`, and restore their messages and ids there."""
     jobs = _ALL | {"job_id": heads[0].job, "successor": successor}
     yield "move_envelopes", jobs
     for each in heads:
         yield "unpack_envelopes", jobs | {"name": each.name, "wait_name": each.envelope.inbox}
     yield "unpack_envelope_ids", jobs
     yield "delete_moved", jobs
-    yield "wake", {"ids": [successor], "name": None, "now": now}  # this makes its links end with it
+    # `wake` also marks the new job as having links, so that the trigger deals with them when the job ends.
+    yield "wake", {"ids": [successor], "name": None, "now": now}
     yield "notify_enqueued", {}
 
 
@@ -198,6 +219,7 @@ def _holder(envelope: Envelope) -> Steps[str | None]:
 
 
 def _deliver(envelope: Envelope, holder: str | None, max_size: int, now: Micros | None, may_lock: bool) -> Steps[Delivery]:
+    """Append the envelope's message to the holder's inbox. Without a holder, insert the envelope's job first."""
     if holder is None:
         [inserted] = yield from insert_steps([envelope.job], now)
         holder = inserted.id

@@ -1,4 +1,4 @@
-"""Stores messages in a SQL database, and moves them into the waits for them."""
+"""Stores messages in the inboxes of jobs, and hands a message to the job's wait for it."""
 
 from __future__ import annotations
 
@@ -18,8 +18,13 @@ from rota.stores.sql.steps.save import refusal
 
 
 def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
-    """`ExtendedStore.post`. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    """The steps of `ExtendedStore.post`.
+
+    If `may_lock` is true and no other transaction has locked the job, the job is woken at once. Otherwise `promote` wakes it
+    afterwards.
+    """
     job = message.job
+    # `message.posted` names the link that records the message's id. That link is stored and read like a signal.
     if message.posted is not None and (yield "has_signal", {"job_id": job, "name": message.posted}):
         return Posted.DUPLICATE
     found = yield "job_state", {"ids": [job]}
@@ -30,7 +35,11 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps
 
 
 def append_steps(message: Message, envelope: Envelope | None, now: Micros | None, *, may_lock: bool) -> Steps[Posted]:
-    """Store a message to a job that was unfinished a moment ago. Its id and its envelope get its arrival."""
+    """Store a message to a job that was unfinished a moment ago.
+
+    The record of the message's id and the message's envelope are stored with the same arrival as the message, which ties the
+    three rows together. The queries take the arrival as `until`.
+    """
     job = message.job
     inbox = {"job_id": job, "name": message.inbox}
     envelopes = envelope_name(message.inbox)
@@ -56,6 +65,7 @@ def append_steps(message: Message, envelope: Envelope | None, now: Micros | None
 
 
 def take_message(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
+    """Make the oldest message of an inbox the signal of the wait `wait`, and delete the message's envelope."""
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     for (arrival,) in run("take_message", {"job_id": job, "name": inbox, "wait_name": wait}):

@@ -1,25 +1,40 @@
 -- The named queries for messages, and for jobs that continue as new.
+--
+-- Messages are rows of rota_links. An inbox is the rows of one job and name, numbered by `n`. A message that was posted to a
+-- key also has an envelope: a row with the same number, under another name. If a message has an id, a third row records the id.
+-- All three rows have the same `arrival`, which the queries for messages take as `:until`.
+--
+-- A name ends in a tag that shows its kind, so `name like '%' || :name` selects all links of one kind. A link is pending in the
+-- stages 'new', 'ended' and 'abandoned', and settled in the stage 'counted'.
+--
+-- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column. In
+-- a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into text.
+--
+-- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
+-- `(select true from ...) is null` is like `not exists`.
 
 -- name: inbox_size
 -- The size of the unread messages with this name, each counted with `:number` bytes besides its value.
 select coalesce(sum(length(result) + :number), 0) from rota_links where job = :job_id and name = :name
 
 -- name: lock_inbox
--- Make the senders of one name take turns, without a lock on the job. A transaction whose snapshot lacks a message fails here.
+-- Make the senders to one inbox take turns, without a lock on the job. They all write this row, and the update that changes
+-- nothing takes the row's lock. A transaction whose snapshot lacks a message fails here.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded')
 on conflict (job, name, n) do update set stage = excluded.stage
 
 -- name: lock_key
--- Make those who deliver a key's messages take turns. Another insert of this row waits for the transaction, even after
--- `delete_kept`. Advisory locks would run out in a transaction that posts to thousands of keys.
+-- Make the transactions that deliver a key's messages take turns. Another insert of this row waits until this transaction ends,
+-- even after `delete_kept` has deleted the row. Postgres's advisory locks are not used, because they would run out in a
+-- transaction that posts to thousands of keys.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 values ({no_job}, :name, 1, false, false, 'counted', 'succeeded')
 on conflict do nothing
 
 -- name: insert_message
--- Append a message to a locked inbox. The link is pending until the job has been woken. Its number also follows those of the
--- envelopes `:mark`, which outlast their messages if the job has just been deleted.
+-- Append a message to a locked inbox. The link is pending until the job has been woken. The new number is also above the
+-- numbers of the inbox's envelopes, whose name is `:mark`. Envelopes outlast their messages if the job has just been deleted.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name in (:name, :mark)), 0), false,
@@ -28,17 +43,18 @@ values (
 returning n, arrival + 0
 
 -- name: count_message
--- Note that a message, and its envelope `:mark`, have woken their job.
+-- Settle a message and its envelope, whose name is `:mark`, because their job has been woken.
 update rota_links set stage = 'counted' where job = :job_id and name in (:name, :mark) and n = :number
 
 -- name: message_arrivals
--- The arrivals of these jobs' signals and messages, and the ids of the messages with their values.
+-- The links of these jobs that have an arrival: signals, messages, and the records of the messages' ids. The name of such a
+-- record begins with `:name`. Only for a record is the last column not null: it has the record's value as JSON.
 select job, name, arrival, case when name like :name || '%' then coalesce(result, 'null') end
 from rota_links
 where job in :ids and arrival is not null
 
 -- name: take_message
--- Make the oldest message of an inbox the signal of a wait, unless that has one or has timed out.
+-- Make the oldest message of an inbox the signal (link 1) of a wait, unless the wait has a signal or has timed out.
 update rota_links set name = :wait_name, n = 1, stage = 'counted'
 where job = :job_id and name = :name and n = (select min(n) from rota_links where job = :job_id and name = :name)
   and (select true from rota_links where job = :job_id and name = :wait_name and n = 1) is null
@@ -54,17 +70,19 @@ insert into rota_links (job, name, n, is_strict, output, stage, outcome, result,
 values (:job_id, :name, :number, false, false, 'ended', 'succeeded', :result, :until)
 
 -- name: abandon_envelopes
--- Do what the trigger `rota_job_ended` does, for finished jobs that have got an envelope since or are about to be deleted.
+-- Mark the envelopes of these finished jobs as abandoned, as the trigger `rota_job_ended` does. This is for jobs that have
+-- received an envelope since they ended, and for jobs that are about to be deleted.
 update rota_links set stage = 'abandoned', outcome = {ended_state}
 where job in :ids and name like '%' || :name and stage <> 'abandoned'
 
 -- fragment: ended_state
--- The final state of a link's job. One that is no longer stored counts as succeeded.
+-- The final state of a link's job. A job that is no longer stored counts as succeeded.
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
--- The first abandoned envelope of each inbox of all jobs. Only the primary key can serve the subquery, which therefore stops
--- at once. A join with the grouped envelopes may be planned as a loop over all of them.
+-- The first abandoned envelope of each inbox, over all jobs. Only the primary key can serve the subquery, which therefore stops
+-- at its first row. The subquery is not written as a join with the envelopes grouped by inbox, because such a join may be
+-- planned as a loop over all envelopes.
 select {abandoned_columns}
 from rota_links
 where {is_abandoned_envelope}
@@ -91,20 +109,21 @@ stage in ('new', 'ended', 'abandoned') and name like '%' || :name
 and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
 
 -- name: move_envelopes
--- Give all abandoned envelopes of a job to a new one. Their numbers and arrivals stay.
+-- Give all abandoned envelopes of the job `:job_id` to the new job `:successor`. Their numbers and arrivals stay.
 update rota_links set job = :successor, stage = 'counted', outcome = 'succeeded'
 where job = :job_id and stage in ('new', 'ended', 'abandoned') and name like '%' || :name
   and (stage = 'abandoned' or (select 1 from rota_jobs where id = :job_id) is null)
 
 -- name: unpack_envelopes
--- Store the messages of these envelopes of that new job in the inbox `:wait_name`. A job that is not kept has lost its own.
+-- Take the messages out of the new job's envelopes named `:name`, and store them in its inbox `:wait_name`. They cannot be
+-- copied from the old job, because a job that is not kept has lost its messages.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 select job, :wait_name, n, false, false, 'counted', 'succeeded', {envelope.value}, arrival
 from rota_links
 where job = :successor and name = :name
 
 -- name: unpack_envelope_ids
--- Store the ids of the messages in all its envelopes.
+-- Record the id of each message in the new job's envelopes.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 select job, {envelope.posted}, 1, false, false, 'counted', 'succeeded', {envelope.lasting_key}, arrival
 from rota_links
@@ -112,11 +131,11 @@ where job = :successor and name like '%' || :name and {envelope.posted} is not n
 on conflict do nothing
 
 -- name: delete_moved
--- Delete the links of a job that the new one now has.
+-- Delete those links of the old job that the new job now has.
 delete from rota_links where job = :job_id and (name, n) in (select name, n from rota_links where job = :successor)
 
 -- name: keep_envelope
--- Leave a pending envelope with its job.
+-- Settle a pending envelope, which stays with its job. Returns a row if the envelope was pending.
 update rota_links set stage = 'counted', outcome = 'succeeded'
 where job = :job_id and name = :name and n = :number and stage <> 'counted'
 returning 1
@@ -127,7 +146,7 @@ delete from rota_links where job = :job_id and name = :name and n = :number and 
 returning 1
 
 -- name: brief_locks
--- Let the transaction fail rather than wait long for another, where the database can.
+-- Let the transaction fail rather than wait long for a lock. This default does nothing, and a database may override it.
 select 1
 
 -- name: unread_messages
@@ -140,44 +159,46 @@ limit :limit
 (select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
 
 -- name: continue_job
--- Give a running job new arguments, a version and all its attempts, if this claim is current and it is not being cancelled.
+-- Give a running job new arguments and a version, and reset its attempts, if this claim is current and the job is not being
+-- cancelled. This query and those below run when a job continues as new.
 update rota_jobs
 set args = :args, excused = claim - 1, losses = 0, spared = null, version = :job_version, progress = null,
     waits = case when waits is not null then 0 end
 where id = :job_id and worker = :worker and claim = :number and not cancelling
 
 -- name: continue_attempts
--- Delete the records of that job's attempts.
+-- Delete the records of the continuing job's attempts.
 delete from rota_attempts where job = :job_id and {continues}
 
 -- name: continue_steps
--- Delete that job's steps with their signals and the links to their children, and the links with these names. The signals of the
--- waits `:kept_names` stay.
+-- Delete the continuing job's steps, with their signals and the links to their children. Also delete the links with the names
+-- `:names`. The signals of the waits `:kept_names` stay.
 delete from rota_links
 where job = :job_id and {continues}
   and name in (select name from rota_links where job = :job_id and position is not null union all {listed_names})
   and not (name in :kept_names and n = 1 and outcome = 'succeeded')
 
 -- name: continue_signal
--- Store one of that job's signals under another name.
+-- Rename one of the continuing job's signals.
 update rota_links set name = :wait_name where job = :job_id and name = :name and n = 1 and {continues}
 
 -- name: continue_ids
--- Detach the ids, whose names begin with `:name`, of the messages that this job no longer has. An arrival may be used again.
+-- Clear the arrival in the records of ids whose messages the continuing job no longer has, because a later message may get the
+-- same arrival. The names of these records begin with `:name`.
 update rota_links set arrival = null
 where job = :job_id and name like :name || '%' and arrival is not null and {continues}
   and arrival not in (select arrival from rota_links where job = :job_id and name not like :name || '%' and arrival is not null)
 
 -- name: continue_stream
--- Delete the items of one of that job's streams that come before item `:until`.
+-- Delete the items of one of the continuing job's streams that come before the item with the number `:until`.
 delete from rota_links where job = :job_id and name = :name and n < :until and {continues}
 
 -- name: continue_last_item
--- Delete the value of that item. Its link shows readers that nothing before it was lost.
+-- Delete the value of the item with the number `:until`. Its link stays, to show readers that nothing before it was lost.
 update rota_links set result = null where job = :job_id and name = :name and n = :until and {continues}
 
 -- name: continue_mark
--- Store link 1 of this name for that job.
+-- Store the record of where the continuing job's streams stand, as link 1 of `:name`.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 select :job_id, :name, 1, false, false, 'counted', 'succeeded', :result where {continues}
 on conflict (job, name, n) do update set result = excluded.result

@@ -24,12 +24,17 @@ else:
 
 
 def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_lock: bool, keep: bool = False) -> Steps[bool]:
-    """Store a signal. Unless the transaction `may_lock` the job and finds it unlocked, `promote` wakes it afterwards."""
+    """Store a signal, and return whether it is new.
+
+    If `may_lock` is true and no other transaction has locked the job, the job is woken at once. Otherwise `promote` wakes it
+    afterwards. With `keep`, a failed or cancelled job stores the signal for its retry.
+    """
     while True:
         inserted = yield "insert_signal", {"ids": [job], "job_id": job, "name": name, "result": value, "now": now}
         if inserted:
             break
-        # The job is not unfinished, or has the signal already. If it has been retried meanwhile, the insert is repeated.
+        # Nothing was inserted: the job has finished, is missing, or has the signal already. If none of the branches below
+        # returns or raises, the job's state has changed meanwhile, as by a retry, and the loop repeats the insert.
         found = yield "job_state", {"ids": [job]}
         state = State(found[0][0]) if found else None
         if keep and state in KEEPS_SIGNALS:
@@ -65,7 +70,10 @@ def wait_links_steps(job: str, name: str) -> Steps[dict[int, State]]:
 
 
 def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bool]:
-    """Store a signal to a finished job, whose lock makes a retry wait for the commit."""
+    """Store a signal to a finished job that this transaction has locked, so that a retry waits for the commit.
+
+    The new signal replaces a signal that the job rejected, or a timeout that the job did not catch.
+    """
     rejected, caught = wait_mark(name, REJECTED), wait_mark(name, ERROR)
     yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": caught}
     yield "delete_named", {"job_id": job, "names": [rejected]}
@@ -73,6 +81,7 @@ def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bo
 
 
 def add_links(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link]) -> Appended:
+    """Store links, such as the items of streams, for a running job, and notify the job's readers."""
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     run("mark_links", claim_params(worker, job, claim))
@@ -88,7 +97,8 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
     """`ExtendedStore.signal_waits`."""
-    # The query builds the names of cancel marks itself, from the text before and after the name of the wait.
+    # The query builds the names of cancel marks itself. It needs the texts before and after the name of the wait, which are cut
+    # out of a sample mark whose wait is named "*".
     seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
     params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
     rows = yield "signal_waits", params

@@ -1,13 +1,25 @@
 -- The named queries for signals and streams, whose links have numbers from 1 up and no parent.
+--
+-- A name ends in a tag that shows its kind. `:signal`, `:gather` and `:stream` are such endings, so `name like '%' || :signal`
+-- selects the links of signals. Link 0 of a signal's name is the job's wait for it. Link 1 is the signal if its outcome is
+-- 'succeeded', and otherwise the wait's timeout. A mark is a link that records a fact about a wait.
+--
+-- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column.
+--
+-- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
+-- `(select true from ...) is null` is like `not exists`.
 
 -- fragment: next_arrival
--- Senders whose transactions overlap may get the same arrival. The bound on the name skips the ids of messages, which a
--- long conversation has many of.
+-- The arrival of a job's next signal or message: the current time, or one more than the job's latest arrival if that is not in
+-- the past. Senders whose transactions overlap may get the same arrival.
+--
+-- `name >= ' '` skips the records of message ids, whose names begin with a control character. A long conversation has many such
+-- records.
 coalesce((select max(arrival) + 1 from rota_links where job = :job_id and name >= ' ' and arrival >= :now), :now)
 
 -- name: insert_signal
--- Store a signal to an unfinished job, unless it has that signal or its timeout. It takes no lock on the job. The link is pending
--- until the job has been woken.
+-- Store a signal to an unfinished job, unless the job has that signal or its timeout. This takes no lock on the job. The link
+-- is pending, in the stage 'ended', until the job has been woken.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 select id, :name, 1, false, false, 'ended', 'succeeded', :result, {next_arrival} from rota_jobs where id in :ids
 on conflict do nothing
@@ -18,7 +30,7 @@ returning 1
 select 1 from rota_links where job = :job_id and name = :name and n = 1
 
 -- name: delete_unusable_signal
--- Delete a signal that was rejected, or a timeout that was not caught.
+-- Delete a signal that has the mark `:rejected`, or a timeout whose error was not caught and so lacks the mark `:caught`.
 delete from rota_links
 where job = :job_id and name = :name and n = 1 and (
     (select true from rota_links where job = :job_id and name = :rejected and n = 0)
@@ -40,7 +52,7 @@ on conflict do nothing
 returning 1
 
 -- name: set_arrival
--- Give a signal that was stored anew the arrival that it had.
+-- Set the arrival of link 1 of this name to `:until`.
 update rota_links set arrival = :until where job = :job_id and name = :name and n = 1
 
 -- name: first_links
@@ -62,9 +74,11 @@ union all
 select state from rota_history where id in :ids
 
 -- name: wake
--- Queue those of these locked jobs that listen, mark those that run, and return whether each is queued. With the `name` of
--- a gather, only those in which its jobs have all finished. The last is read first, because they mostly finish in order.
--- It also makes the jobs' links end with them.
+-- Wake these locked jobs, and return for each whether it is queued. A job that is listening for a signal or a child is queued.
+-- A running job is marked as `woken`, so that it does not begin such a wait. If `:name` names a gather, a job is woken only if
+-- all children of that gather have finished.
+--
+-- Setting `waits` marks a job as having links, so that the trigger deals with them when the job ends.
 update rota_jobs
 set state = case when {is_listening} then 'queued' else state end,
     due = case when {is_listening} then :now else due end,
@@ -76,7 +90,8 @@ where id in :ids
 returning id, worker is null and listening and state = 'queued'
 
 -- fragment: gather_has_finished
--- Whether a job has counted all its links to the children of the gather `name`.
+-- Whether a job has counted all its links to the children of the gather `:name`. The search begins at the last child, which is
+-- the likeliest to be unfinished, because children mostly finish in order.
 (waits = 0
  or (select n from rota_links
      where job = rota_jobs.id and name = :name and parent is not null and stage <> 'counted'
@@ -95,7 +110,8 @@ where job = :job_id and (name, n) in (select name, max(n) from rota_links where 
 name like '%' || :stream
 
 -- name: delete_waits
--- Delete the waits of these jobs that got no signal, with their timeouts, unless the error was caught. Return their names.
+-- Delete the waits of these jobs that got no signal, together with their timeouts, and return their names. A wait stays if the
+-- task caught its error. The name of the saved error is the wait's name with `:name` in place of the tag.
 delete from rota_links as l
 where job in :ids and (name like '%' || :signal or name like '%' || :gather)
   and (select true from rota_links where job = l.job and name = l.name and n = 1 and outcome = 'succeeded') is null
@@ -112,7 +128,8 @@ delete from rota_links where job in :ids and name like '%' || :name
 returning job, name
 
 -- name: clear_items
--- Delete the values of a range of items. Their links stay, so that readers find no gap.
+-- Delete the values of a stream's items from number `:number` to number `:until`. Their links stay, so that readers find no
+-- gap.
 update rota_links set result = null where job = :job_id and name = :name and n between :number and :until
 
 -- name: clear_streams
@@ -132,8 +149,9 @@ name like '%' || :signal and n = 0
 (:seen || l.name || :separator)
 
 -- fragment: longest_waits
--- The waits of the jobs `j` that have no signal and are not cancelled. A wait with an odd number of marks is cancelled. The
--- marks are counted only if there are at least two.
+-- The waits of the jobs `j` that have no signal and are not cancelled, longest first. A task adds a cancel mark, numbered from
+-- 0, each time that it cancels a wait or calls the wait again. So a wait with an odd number of marks is cancelled. The `case`
+-- looks up marks 0 and 1 directly, and counts the marks only if both exist.
 select j.id, j.task, j.queue, l.name, l.result,
        coalesce((select ended_at from rota_attempts where job = j.id order by claim desc limit 1), j.created_at) as since,
        case when j.due < :never then j.due end

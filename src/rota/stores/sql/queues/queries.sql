@@ -8,7 +8,8 @@
 300
 
 -- name: waiting_queues
--- The same, and the queues with held jobs in the partitions that are rechecked next: [name, whether held].
+-- The queues that have queued jobs, and the queues that have held jobs, as [name, whether held]. For held jobs, only the
+-- `max_waiting_partitions` partitions that are rechecked next (by `look_at`) are searched.
 select name, false from ({queued_queues}) as queued
 union all
 select queue, true from (

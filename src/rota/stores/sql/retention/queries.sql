@@ -1,4 +1,9 @@
 -- The retention of single tasks.
+--
+-- A rule is applied in windows. A window is a range of finish times that has a bounded number of jobs. `{final_state}` is a
+-- finished job's state, in the form that the database's index has. A halted job is never pruned.
+--
+-- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column.
 
 -- name: retentions
 -- The tasks that declare a retention.
@@ -13,7 +18,8 @@ select positions from rota_pruning
 insert into rota_pruning (id, positions) values (1, :progress) on conflict (id) do update set positions = excluded.positions
 
 -- name: prune_window
--- The last finish time and the number of the first jobs in a final state that finished from `since` until `age` ago.
+-- The next window: take the first `:limit` jobs in a final state that finished between `:since` and `:age` ago, and return
+-- their last finish time and their number.
 select max(finished_at), count(*)
 from (
     select finished_at
@@ -24,20 +30,21 @@ from (
 ) as first_jobs
 
 -- fragment: in_window
--- Whether a rule selects a job that finished from `since` to `until`.
+-- Whether a rule selects a job that finished from `:since` to `:until`. The rule selects the tasks `:names`, or all other tasks
+-- if `:others` is true.
 {final_state} = :state and finished_at >= :since and finished_at <= :until and (task || '' in :names) <> :others
 and not coalesce({is_halted}, false)
 
 -- name: count_in_window
--- How many such jobs there are.
+-- The number of jobs that a rule selects in a window.
 select count(*) from rota_history where {in_window}
 
 -- name: prunable_in_window
--- The oldest of them, with their finish times.
+-- The oldest jobs that a rule selects in a window, with their finish times.
 select id, finished_at from rota_history where {in_window} order by finished_at limit :limit
 
 -- name: prunable
--- How many jobs in a final state finished more than `age` ago.
+-- How many jobs in a final state finished more than `:age` ago, not counting halted jobs.
 select count(*) - (select count(*) from rota_history where {is_halted} and :state = 'failed' and finished_at + 0 < :now - :age)
 from rota_history
 where {final_state} = :state and finished_at < :now - :age

@@ -1,4 +1,4 @@
-"""Prunes the jobs of some tasks only, in transactions that each pass a bounded number of other jobs."""
+"""The operations of `SqlStore` that prune finished jobs and other expired rows, in transactions of bounded size."""
 
 from __future__ import annotations
 
@@ -20,13 +20,15 @@ _WINDOW = 10_000
 _PARTITIONS_PER_JOB = 20
 """Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
 _MAX_PRUNE_BATCHES = 50
-"""Maximum number of such batches per prune, each in its own transaction: new keys may outnumber one batch."""
+"""The most batches of idle partitions that one prune deletes, each in its own transaction. New keys may outnumber a batch."""
 _KEPT_PAGE = 1_000
+"""How many kept outcomes one query examines. A kept outcome is a deleted job's outcome, stored for the job's followers."""
 _MAX_KEPT_PAGES = 50
 
 
 class SqlRetention(SqlFeature):
     _pruned_until: dict[State, Micros]
+    """By state, the last finish time in the previous batch, if that batch was full."""
     _last_kept = ""
     """Where the next search for unused kept outcomes begins."""
 
@@ -37,7 +39,8 @@ class SqlRetention(SqlFeature):
             if left > 0:
                 deleted[state] = self._prune_state(state, age, left, now)
                 left -= deleted[state]
-        if any(deleted.values()):  # frees the ids of their unread messages
+        # Settling frees the ids of the messages that the deleted jobs left unread.
+        if any(deleted.values()):
             self._after_change(now)
         self._prune_kept_outcomes()
         self._prune_partitions(limit, now)
@@ -67,8 +70,9 @@ class SqlRetention(SqlFeature):
     def _prune_state(self, state: State, age: Micros, limit: int, now: Micros | None) -> int:
         """Delete up to `limit` jobs in one final state.
 
-        After a full batch, the next call first searches from where that ended, because an old snapshot keeps the index entries
-        of the deleted jobs. It searches from the beginning only if that finds too few.
+        After a full batch, the next call first searches from the finish time at which that batch ended. That skips the index
+        entries of the deleted jobs, which stay for as long as an old snapshot exists. The call searches from the beginning
+        (`-NEVER`) only if the first search finds too few jobs.
         """
         database = self._database
         deleted = 0
@@ -78,7 +82,8 @@ class SqlRetention(SqlFeature):
             params = {"state": state.value, "age": age, "since": since, "now": now, "limit": limit - deleted}
             if database.reads_before_locking and not database.read("prunable_ids", params | {"limit": 1}):
                 continue
-            # The statistics of a fast-growing table lag behind, and would make each batch read all finished jobs.
+            # Force index scans: the planner's statistics of a fast-growing table lag behind, and would make each batch read all
+            # finished jobs.
             times = database.transaction(partial(transitions.prune, params=params), index_scans=True)
             deleted += len(times)
             if deleted == limit:
@@ -99,7 +104,11 @@ class SqlRetention(SqlFeature):
         dry_run: bool = False,
         out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
-        """Implement `ExtendedStore.prune_tasks`."""
+        """Implement `ExtendedStore.prune_tasks`.
+
+        The finished jobs are examined in windows of about `_WINDOW` jobs, oldest first, so that no query passes over too many
+        jobs of other tasks.
+        """
         database = self._database
         total = 0
         terms = {"state": rule.state.value, "age": rule.age, "names": list(rule.tasks), "others": rule.others, "now": now}
@@ -138,9 +147,10 @@ class SqlRetention(SqlFeature):
         }
 
     def _prune_kept_outcomes(self) -> None:
-        """Delete kept outcomes whose last follower is gone. A call stops at a page without any, and the next goes on there.
+        """Delete the kept outcomes whose last follower is gone.
 
-        They cannot be deleted with that follower, because a trigger deletes the links of a job that is not kept.
+        A call stops after a page that has no such outcome, and the next call goes on from there. An outcome cannot be deleted
+        together with its last follower, because a trigger deletes the links of a job that is not kept.
         """
         for _ in range(_MAX_KEPT_PAGES):
             page = self._database.read("kept_page", {"name": self._last_kept, "limit": _KEPT_PAGE})

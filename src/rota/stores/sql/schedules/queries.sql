@@ -1,7 +1,14 @@
 -- The queries for stored schedules.
+--
+-- rota_schedules has the state of the schedules that are declared in code. rota_stored_schedules has the schedules that are
+-- stored at run time. A left join from `(select 1) as once` returns one row with the current time even if no schedule matches.
+--
+-- In a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into
+-- text.
 
 -- fragment: next_stored_run
--- The earliest run of a stored schedule. It starts a minute ago, so that it passes few of the index entries that runs leave behind.
+-- The earliest run of a stored schedule. The search begins one minute ago, so that it passes only a few of the dead index
+-- entries that earlier runs have left behind.
 select min(next_at) from rota_stored_schedules where next_at > :now - 60000000 and next_at < :never
 
 -- name: declared_schedule
@@ -11,7 +18,8 @@ from (select 1) as once
 left join rota_schedules on task = :task and name = :name
 
 -- name: lock_stored_schedule
--- Lock a stored schedule and return it. It is a write, which must come first in a caller's SQLite transaction.
+-- Lock a stored schedule and return it. The update changes nothing, but takes the lock. In a caller's SQLite transaction, a
+-- write must come before any read.
 update rota_stored_schedules set revision = revision where task = :task and name = :name
 returning data || ''
 
@@ -30,11 +38,12 @@ update rota_stored_schedules set next_at = :next_at, revision = :revision, data 
 delete from rota_stored_schedules where task = :task and name = :name
 
 -- name: schedule_keys
--- The tasks and names of the stored schedules that follow these.
+-- A page of the tasks and names of the stored schedules, after `:task` and `:name`.
 select task, name from rota_stored_schedules where (task, name) > (:task, :name) order by task, name limit :limit
 
 -- name: due_schedules
--- The current time, the earliest run after it, and a page of the schedules that are due, or null if there is none.
+-- A page of the stored schedules that are due, after skipping `:many` of them. Each row has the current time, the earliest
+-- future run, and one schedule. If none is due, there is one row whose schedule is null.
 select :now, (select min(next_at) from rota_stored_schedules where next_at > :now and next_at < :never), due.data
 from (select 1) as once
 left join (select data from rota_stored_schedules where next_at <= :now order by next_at limit :limit offset :many) as due on true

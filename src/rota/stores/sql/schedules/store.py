@@ -30,6 +30,7 @@ class SqlSchedules(SqlFeature):
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         found = self._database.read("schedules", {"now": now})
         current_time = found[0][0]
+        # Every row begins with the same time, so this sorts by task and name. Without schedules, the only row has no task.
         ordered = sorted(found, key=tuple)
         return current_time, [ScheduleRow(task, *fields) for _, task, *fields in ordered if task is not None]
 
@@ -72,6 +73,7 @@ class SqlSchedules(SqlFeature):
         entries = [(*new.key, run.before.revision, new.state.next_at, new.revision, encode(new)) for run, new in advanced]
 
         def write(query: Run) -> dict[ScheduleKey, Inserted | None]:
+            # A schedule is advanced only if it still has the revision that was read. The query returns the new revisions.
             swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
             done = [run for run, new in advanced if new.revision in swapped]
             jobs = sorted((run.job for run in done if run.job is not None), key=key_order)
@@ -99,7 +101,11 @@ class SqlSchedules(SqlFeature):
 
 
 def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Steps[bool]:
-    """The steps of `change_schedule`, to run on any connection. No worker can enqueue a run until their transaction ends."""
+    """The steps of `change_schedule`, to run on any connection. Returns whether anything changed.
+
+    No worker can enqueue a run of the schedule until the transaction ends. The loop repeats only if another transaction has
+    written the schedule in between.
+    """
     task, name = key
     named = {"task": task, "name": name}
     while True:
@@ -139,6 +145,10 @@ def _columns(schedule: StoredSchedule) -> Params:
 
 
 def _swap(before: ScheduleRow | None, after: ScheduleRow) -> Call:
+    """Return the query that adds a declared schedule, or updates a schedule that is still as in `before`.
+
+    The query returns a row if it has written the schedule.
+    """
     if before is None:
         return "add_schedule", asdict(after)
     return "swap_schedule", asdict(after) | {"read_cron": before.cron, "read_zone": before.zone, "read_next_at": before.next_at}

@@ -1,4 +1,11 @@
 -- The queries for finding and counting jobs.
+--
+-- `:among_live` and `:among_finished` are whether rota_jobs and rota_history have to be read. In the scans, `:among_finished`
+-- is true only if succeeded jobs are wanted. `:before` is the id at which the previous page ended, whichever the direction.
+-- `{final_state}` is a finished job's state, in the form that the database's index has.
+--
+-- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
+-- attempts used.
 
 -- name: find
 -- The newest jobs that match a filter. Each half reads its table in descending id order, and is skipped if it cannot match.
@@ -84,7 +91,7 @@ group by queue, task, state
 having sum(jobs) > 0
 
 -- name: miscounted
--- By how much the counters of finished jobs are too low, where they are wrong. This reads every finished job.
+-- The counters of finished jobs that are wrong, each with the amount by which it is too low. This reads every finished job.
 {count_differences}
 
 -- name: begin_recount
@@ -97,7 +104,7 @@ insert into rota_finished_counts
 {count_differences}
 
 -- name: earliest_finished
--- The earliest due time by queue and task, among the jobs that first reached a final state.
+-- The earliest due time by queue and task, among the first `:limit` jobs that finished in this state.
 select queue, task, min(due)
 from (select queue, task, due from rota_history where {final_state} = :state order by finished_at limit :limit) as earliest
 group by queue, task
@@ -108,8 +115,10 @@ id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
 case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end
 
 -- fragment: may_match
--- Whether the job `j` has the queue and the task, and passes a `TextFilter` if there is one. `like` is the quickest
--- test, so a loose form of the first pattern comes first. Outside a condition, SQLite would evaluate every operand.
+-- Whether the job `j` has the queue and the task, and passes a `TextFilter` if there is one. `:first`, `:second` and `:third`
+-- are the filter's patterns. `like` is the quickest test, so `:loose`, a loose form of the first pattern, is tried first.
+--
+-- The `case` makes the expression a condition. Outside a condition, SQLite would evaluate every operand of `and` and `or`.
 case when (:queue is null or queue = :queue) and (:task is null or task = :task) and (
     :first is null
     or {job_text} like :loose escape '!' and {job_text} {has_pattern} :first
@@ -122,20 +131,21 @@ case when (:queue is null or queue = :queue) and (:task is null or task = :task)
 {scan_newest}
 
 -- name: scan_oldest
--- The same in ascending order.
+-- Like `scan`, in ascending order.
 {scan_oldest}
 
 -- name: scan_text
--- The same in one row: the number of jobs examined, the lowest and the highest of their ids, and the ids of those that match.
+-- Like `scan`, summed up in one row: the number of jobs examined, the lowest and the highest of their ids, and the ids of the
+-- jobs that match.
 select {scan_summary} from ({scan_newest}) as step
 
 -- name: scan_text_oldest
--- The same in ascending order.
+-- Like `scan_text`, in ascending order.
 select {scan_summary} from ({scan_oldest}) as step
 
 -- fragment: older_unfinished
--- Each database merges these four queries into `scan_newest`. Failed and cancelled jobs have indexes of their own, which are
--- used unless succeeded jobs are wanted too.
+-- Each database merges the four `older_` queries into `scan_newest`. If succeeded jobs are wanted, `older_finished` reads all
+-- finished jobs. Otherwise `older_failed` and `older_cancelled` read failed and cancelled jobs from their own indexes.
 select id, {may_match} as matches
 from rota_jobs as j
 where :among_live and id < :before and (worker is null and state in :states or worker is not null and 'running' in :states)
@@ -155,7 +165,7 @@ from rota_history as j
 where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id < :before
 
 -- fragment: newer_unfinished
--- The same four queries for `scan_oldest`.
+-- The four `newer_` queries mirror the `older_` queries, for `scan_oldest`.
 select id, {may_match} as matches
 from rota_jobs as j
 where :among_live and id > :before and (worker is null and state in :states or worker is not null and 'running' in :states)
@@ -205,16 +215,18 @@ order by id desc
 limit :limit
 
 -- fragment: is_attempted
--- Whether the job `j` has used an attempt, or waits for the next of one of its steps.
+-- Whether the job `j` has used an attempt, or waits for the next attempt of one of its steps. A failed step that is to be
+-- retried leaves a snooze with a reason.
 (claim > excused or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
 
 -- fragment: is_retrying
--- Whether the job `j` waits after a failed attempt. Such an attempt leaves a reason, which selects the index rota_jobs_begun.
+-- Whether the job `j` waits after a failed attempt. Such an attempt leaves a reason, and the test for a reason lets the planner
+-- use the index rota_jobs_begun.
 reason is not null and worker is null and {is_attempted}
 and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
 
 -- fragment: retrying_values
--- The fields of `FailedJob` for the waiting job `j`.
+-- The fields of `FailedJob` for the waiting job `j`. The reason is cut to `:number` characters.
 id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
 (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
 
@@ -223,7 +235,7 @@ id, task, queue, (select ended_at from rota_attempts where job = j.id and claim 
 select {retrying_values} from rota_jobs as j where {is_retrying} order by id desc limit :limit
 
 -- name: retrying_of
--- The same for each of these tasks.
+-- Like `retrying`, with up to `:limit` jobs for each of these tasks.
 select {retrying_values}
 from rota_jobs as j
 where id in (
@@ -250,7 +262,7 @@ from rota_attempts as a
 where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
 
 -- fragment: failure_values
--- The fields of `FailedJob` for the failed job `h`.
+-- The fields of `FailedJob` for the failed job `h`. The reason is cut to `:number` characters.
 id, task, queue, finished_at, coalesce((select error_type from rota_attempts where job = h.id order by claim desc limit 1), ''),
 coalesce(substr(reason, 1, :number), '')
 
@@ -259,7 +271,7 @@ coalesce(substr(reason, 1, :number), '')
 select {failure_values} from rota_history as h where {final_state} = 'failed' order by finished_at desc limit :limit
 
 -- name: failures_of
--- The same for each of these tasks.
+-- Like `failures`, with up to `:limit` jobs for each of these tasks.
 select {failure_values}
 from rota_history as h
 where id in (

@@ -18,15 +18,20 @@ _FIRST_STEP = 500
 _MAX_STEP = 8_000
 _MAX_TEXT_STEP = 32_000
 _SLOW = 0.25
-"""The seconds from which a step is followed by a smaller one, as among large arguments."""
+"""If a step of a text scan takes more seconds than this, as it can among large arguments, the next step is smaller."""
 _MIN_ID = "00000000-0000-0000-0000-000000000000"
 _MAX_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 _PATTERNS = ("first", "second", "third")
+"""The names of the query parameters for the patterns of a `TextFilter`."""
 
 
 def scan(
     database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[tuple[str, bool]]:
+    """Yield the id of each job examined, and whether the job matches.
+
+    The scan resumes after the id `before`, whichever its direction.
+    """
     query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
     params = _params(which, attempted)
     step = _FIRST_STEP
@@ -42,9 +47,11 @@ def scan(
 def scan_text(
     database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
+    """Like `scan`, with a text filter. Yields one `ScanStep` for each read, and adapts the reads' size to their speed."""
     query, first = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
     is_sqlite = database.kind == "sqlite"
     translate = _glob if is_sqlite else _regex
+    # The parameters for which the filter has no pattern are `None`.
     patterns = dict(zip_longest(_PATTERNS, map(translate, text.patterns)))
     patterns["loose"] = _like(text.patterns[0], ignores_case=is_sqlite)
     params = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}
@@ -66,6 +73,7 @@ def scan_text(
 
 
 def scan_owned(database: Database, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+    # Unlike the other scans, this query reads the finished jobs of every state under `among_finished`.
     params = {**_params(which, False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
     while True:
         found = database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})
@@ -90,6 +98,10 @@ def scan_scheduled(database: Database, which: Filter, after: tuple[Micros, str] 
 
 
 def _params(which: Filter, attempted: bool) -> Params:
+    """Return the parameters of a scan without a text filter.
+
+    `among_finished` is true only if succeeded jobs are wanted, because failed and cancelled jobs have indexes of their own.
+    """
     states = which.states or tuple(State)
     return dict.fromkeys((*_PATTERNS, "loose")) | {
         "states": [state.value for state in states],
@@ -103,7 +115,11 @@ def _params(which: Filter, attempted: bool) -> Params:
 
 
 def _like(pattern: TextPattern, *, ignores_case: bool) -> str:
-    """Return a `like` pattern that matches at least the same texts. It allows any character where `like` cannot test one."""
+    """Return a `like` pattern that matches at least the texts that `pattern` matches.
+
+    Each element of `pattern` has the characters that may stand at one position. Where `like` cannot test for them, `_` allows
+    any character. `!` is the escape character.
+    """
     parts = []
     for letters in pattern:
         if not letters.isascii() or (len(letters) != 1 and not ignores_case):

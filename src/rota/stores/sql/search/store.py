@@ -53,7 +53,9 @@ class SqlSearch(SqlFeature):
             raise
         except StoreError:  # a database role may have been granted only the tables of an earlier schema
             return [count for count in map(rows.count, database.read("counts", {})) if count.state in FINAL]
-        # A counter keeps its earliest due time when that job is pruned, so the oldest remaining jobs correct it.
+        # A counter keeps its earliest due time even after that job is pruned. So the time is corrected from a sample of the
+        # oldest remaining jobs. `sampled` has the sample's earliest due time by queue, task and state. `earliest` has it by
+        # state alone, for the counters that have no job in the sample.
         sampled: dict[tuple[str, str, str], Micros] = {}
         earliest: dict[str, Micros] = {}
         for state in {state for _, _, state, _, _ in counters}:

@@ -1,35 +1,38 @@
 -- The named queries that save the steps of a job, on Rota's connection or the caller's.
+--
+-- `:number` is the number of the claim. A job whose `waits` is not null is marked as having links, and the trigger deals with
+-- those links when the job ends.
 
 -- fragment: steps_mark
--- The assignments that mark a job as having steps. It has started, so it no longer expires.
+-- The assignments that mark a job as having steps. Such a job has started, so it no longer expires.
 waits = coalesce(waits, 0), expires_at = null
 
 -- fragment: needs_steps_mark
--- Whether a job is one of these, has this claim, and lacks that mark.
+-- Whether a job is one of `:ids`, has this claim, and lacks the mark that `steps_mark` sets.
 id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
 
 -- name: mark_steps
--- Make a running job's links end with it. It has started, so it no longer expires.
+-- Mark a running job as having steps.
 update rota_jobs set {steps_mark}
 where {needs_steps_mark}
 
 -- name: mark_links
--- Like `mark_steps`, for links that may be added while the task's transaction is open.
+-- Like `mark_steps`, for links that may be added while the task's transaction is open. Postgres overrides this query.
 update rota_jobs set {steps_mark}
 where {needs_steps_mark}
 
 -- name: holds_claim
--- Whether this claim is current. It takes no lock, which would last as long as the caller's transaction.
+-- Whether this claim is current. The query takes no lock, because a lock would last as long as the caller's transaction.
 select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
 
 -- name: reset_attempts
--- Count a job's running attempt as its first.
+-- Count a job's running attempt as its first, by excusing all earlier claims.
 update rota_jobs set excused = claim - 1, losses = 0, spared = null where id in :ids and worker = :worker and claim = :number
 
 -- name: has_written
--- Whether the transaction may have written anything.
+-- Returns a row if the transaction may have written anything. This default assumes that it has.
 select 1
 
 -- name: server_start
--- When the server was started, if there is one.
+-- When the database server was started. This default is for a database without a server.
 select 0

@@ -1,4 +1,7 @@
-"""Saves steps and their children in a SQL database, and converts the rows of links."""
+"""Saves steps and their children in a SQL database, and converts the rows of links.
+
+`known` has links that the running attempt relies on. A write is refused as `DIVERGED` if the stored links differ from them.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +21,7 @@ from rota.stores.sql.insert import add
 
 def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[Link], name: str, result: str | None) -> bool:
     """Save a new step without children in one round trip. If this returns false, `save_step` has to decide."""
+    # The query can check only one known link, and only that the link has succeeded.
     if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
         return False
     params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result}
@@ -40,6 +44,7 @@ def save_step(
     children: Sequence[NewJob],
     now: Micros | None,
 ) -> Appended:
+    """Save a step, insert its children and link the job to them, in the current transaction."""
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
@@ -55,7 +60,7 @@ def save_step(
 
 
 def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
-    """Lock a running job, and return why this run may not write to it."""
+    """Lock a running job. Return the reason if this attempt may not write to the job, and otherwise `None`."""
     return run_steps(run, refusal_steps(worker, job, claim, known))
 
 
@@ -70,10 +75,14 @@ def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> S
 
 
 def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Steps[list[Link]]:
-    """Return a page of a job's links with this name. Its version is stored in a column, but read like a link."""
+    """Return a page of a job's links with this name.
+
+    The job's version is stored in a column, but is returned as a link under the name `VERSION_LINK`.
+    """
     if name == VERSION_LINK:
         versions = yield "job_version", {"ids": [job]}
         return [version_link(job, version) for (version,) in versions if version is not None]
+    # The page begins after `number`, so -1 includes link 0.
     params = {"job_id": job, "name": name, "number": -1 if after is None else after[1], "limit": limit}
     found = yield "named_links", params
     return list(map(link, found))
@@ -92,6 +101,10 @@ def version_links(run: Run, job: str) -> list[Link]:
 def replace_children(
     run: Run, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
 ) -> bool:
+    """Insert new children in place of a step's children that a retry found missing. Return false if the claim is lost.
+
+    `children` has the new jobs by the numbers of their links.
+    """
     if not run("lock_claim", claim_params(worker, job, claim)):
         return False
     missing = run("missing_children", {"job_id": job, "name": name, "reason": MISSING})
@@ -103,7 +116,11 @@ def replace_children(
 
 
 def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
-    """Note that a job of each of these gathers runs at most once. A gather is a job and a step."""
+    """Record that a child of each of these gathers runs at most once. Each gather is a row of a job and a step's name.
+
+    The given gathers get the mark `AT_MOST_ONCE`. Their jobs may themselves be children of other gathers. The loop climbs to
+    those ancestor gathers, one level in each pass, and gives them the mark `LEADS_TO_ONCE`.
+    """
     mark = AT_MOST_ONCE
     while gathers:
         for job, name in sorted(map(tuple, gathers)):
@@ -113,9 +130,10 @@ def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
 
 
 def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
-    """Save steps, by name and value, in the caller's transaction. The result is that of the last.
+    """Save steps, each a name and a value, in the caller's transaction. The last step decides the result.
 
-    The job is not locked, so its lease can be lost before the commit. The primary key still lets only one attempt commit.
+    `prepared` is true if the job has already been marked as having steps. The job is not locked, so its lease can be lost
+    before the commit. The primary key of the links still lets only one attempt commit a step.
     """
     if not (yield "holds_claim", claim_params(worker, job, claim)):
         return Joined.LOST
@@ -138,6 +156,7 @@ def kept_outcome(row: Row) -> KeptOutcome:
 
 
 def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
+    """Mark a running job as having steps, so that it no longer expires and its links are dealt with when it ends."""
     yield "mark_steps", claim_params(worker, job, claim)
 
 
@@ -146,7 +165,10 @@ def claim_params(worker: str, job: str, claim: int) -> Params:
 
 
 def link(row: Row) -> Link:
-    """Convert a link's row. Only a link that has ended has an outcome, and the lack of one then means a deleted parent."""
+    """Convert a link's row.
+
+    Only a link that has ended has an outcome. If an ended link has no stored outcome, its parent was deleted.
+    """
     job, name, n, parent, strict, output, stage, outcome, result, reason, arrival = row
     if stage not in ("ended", "counted"):
         return Link(job, name, n, parent, bool(strict), bool(output))

@@ -34,6 +34,7 @@ _MIN_ID = "00000000-0000-0000-0000-000000000000"
 class SqlTransfer(SqlFeature):
     def seal(self, seal: TransferLock) -> None:
         self._database.acquire_transfer_lock(seal)
+        # An export does not show abandoned envelopes, so they are delivered before the jobs leave this store.
         if seal.leaving and not seal.done:
             envelopes.hand_over_for_transfer(self._database, seal.id)
 
@@ -150,7 +151,7 @@ def load_partitions(run: Run, partitions: Sequence[LimitState]) -> int:
 
 
 def _within_size_limit(found: Sequence[Row]) -> list[str]:
-    """Return as many of these ids as fit in one batch, and at least one."""
+    """Given rows of an id and a size, return as many of the first ids as fit in one batch, and at least one."""
     ids: list[str] = []
     total = 0
     for id, size in found:
@@ -171,11 +172,15 @@ def _permits(read: Read, running: list[str]) -> dict[str, Permits]:
 
 
 def _fields(exported_jobs: Iterable[ExportedJob]) -> list[tuple[object, ...]]:
+    """Return the jobs as `load_unfinished` and `load_finished` read them: the fields of `JobRow`, `looks` and `ticket`."""
     return [(*astuple(exported.job), exported.looks, exported.ticket) for exported in exported_jobs]
 
 
 def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
-    """Return the rows of a job's links. Those without an outcome are new, because their parents may not be loaded yet."""
+    """Yield the rows of a job's links for `load_links`: the fields of `Link`, the stage, and the position if it is a step.
+
+    A link without an outcome gets the stage "new", because its parent may not be loaded yet.
+    """
     ended = {(each.name, each.n) for each in uncounted(exported)}
     for position, each in enumerate(exported.links, 1):
         if each.outcome is not None:
@@ -189,6 +194,7 @@ def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
 
 
 def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:
+    """Return an attempt's row for `load_attempts`. The failure takes three columns, and a null message means no failure."""
     failure = attempt.failure or Failure("", "", "")
     message = None if attempt.failure is None else failure.message
     *fields, _, cause = astuple(attempt)

@@ -11,13 +11,13 @@ where coalesce(supports, 0) < :needs and lease_until >= :now and substr(id, 1, 9
 returning 1
 
 -- name: expire_outdated
--- End the leases of those of them that have no jobs.
+-- End the leases of the renamed workers that have no jobs.
 update rota_workers
 set lease_until = 0
 where substr(id, 1, 9) = 'outdated:' and substr(id, 10) not in (select worker from rota_jobs where worker is not null)
 
 -- name: restore_outdated
--- Give them their ids back once their leases have expired, so that they are rescued like any dead worker.
+-- Give the renamed workers their ids back once their leases have expired, so that they are rescued like any dead worker.
 update rota_workers set id = substr(id, 10) where substr(id, 1, 9) = 'outdated:' and lease_until <= :now
 
 -- name: delete_outdated
@@ -41,7 +41,7 @@ returning id
 update rota_workers set queues = '[]' where id = :worker
 
 -- name: ask_workers
--- Store a request for those of these workers that take requests. Only a stop follows a stop.
+-- Store a request for each of these workers that takes requests. A stored request to stop is never replaced by another kind.
 update rota_workers
 set request = :worker_request
 where id in :workers and takes_requests and (:worker_request = 'stop' or coalesce(request, '') <> 'stop')
@@ -59,7 +59,8 @@ from rota_workers
 order by started_at, id
 
 -- name: heartbeat
--- Renew a worker's lease, if it is still registered. One that was shut out keeps its lease while it finishes its jobs.
+-- Renew a worker's lease, if the worker is still registered, and return the request that is stored for it. A worker that was
+-- renamed as outdated keeps its lease while it finishes its jobs.
 update rota_workers set lease_until = :now + lease where id in (:worker, 'outdated:' || :worker) returning request
 
 -- name: expire
@@ -71,7 +72,8 @@ update rota_workers set lease_until = :now where id in (:worker, 'outdated:' || 
 select id, claim, cancelling from rota_jobs where id in :ids and worker = :worker
 
 -- name: lock_worker
--- Keep a worker from claiming until the transaction ends.
+-- Keep a worker from claiming until the transaction ends. This form takes no row lock, because a write transaction on SQLite
+-- already excludes all others.
 select 1 from rota_workers where id = :worker
 
 -- name: delete_workers

@@ -52,10 +52,12 @@ class SqlWorkers(SqlFeature):
             calls.append(("running_claims", {"worker": worker, "ids": [report.id for report in running]}))
         results = self._database.send(calls, durable=False)
         renewed, needs = results[:2]
+        # This raises if the store has come to require a newer Rota since the worker joined.
         migrate.check(needs[0][0], self._database.kind)
         if not renewed:
             return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
         claims = results[-1] if running else []  # the rows of `running_claims`
+        # This has an entry for each job that the worker still owns, so a report without an entry is for a lost job.
         is_cancelling = {(job, claim): cancelling for job, claim, cancelling in claims}
         ours = [report for report in running if (report.id, report.claim) in is_cancelling]
         return HeartbeatResult(
@@ -96,15 +98,18 @@ class SqlWorkers(SqlFeature):
         return self._database.transaction(lambda run: transitions.reconcile(run, worker, in_hand, now))
 
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
-        # Of two claims of one job, only the later can be current.
+        # If a job appears under two claims, only the later claim can be current. The sort lets that claim win in the dict.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
         call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
         if once := [start.id for start in starts if start.at_most_once]:
+            # These starts are recorded durably. The gathers that enqueued the jobs get a mark, so that a retry does not repeat
+            # the jobs.
             unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
             owned, gathers = self._database.send([call, unmarked])
             if gathers:
                 self._database.transaction(lambda run: save.mark_gathers(run, gathers))
         else:
             [owned] = self._database.send([call], durable=False)
+        # `first` is the claim under which the job started. For a job that runs at most once, that may be an earlier claim.
         results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
         return [results.get((start.id, start.claim), StartResult.LOST) for start in starts]
