@@ -1,4 +1,9 @@
-"""Finds the branches of a run, and whether one of them is busy: it waits neither for Rota nor for another branch."""
+"""Finds the branches of a run, and whether one of them is busy.
+
+A branch is busy if it waits neither for Rota nor for another branch. A "flow" is an asyncio task or a thread. This module does
+not import asyncio, so it tells objects apart by their attributes: an asyncio task has `get_coro`, and tasks and futures have
+`done`.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,10 @@ class _Attempt(Protocol):
 
 @dataclass
 class Survey:
-    """A snapshot of a run's branches. If two consecutive ones are equal and find none busy, none can make progress."""
+    """A snapshot of a run's branches.
+
+    If two consecutive snapshots are equal and show no busy branch, then no branch can make progress.
+    """
 
     busy_at: str | None = None
     """The line at which a busy branch stands."""
@@ -43,7 +51,7 @@ class Survey:
     loops: set[Any] = field(default_factory=set)
     """The event loops of those tasks. A future's callbacks run only in the next turn of its loop."""
     in_transit: bool = False
-    """Whether a pool has given work to a thread that has not woken yet. Nothing shows whose it is."""
+    """Whether a pool has given work to a thread that has not woken yet. Nothing shows which job that work belongs to."""
 
 
 class Activity:
@@ -53,7 +61,10 @@ class Activity:
     """
 
     def __init__(self, attempt: _Attempt, is_leftover: Callable[[Context], bool]) -> None:
-        """`is_leftover` returns whether a context is that of an ended step. No replay starts what that has left running."""
+        """`is_leftover` returns whether a context belongs to a step that has ended.
+
+        Work that such a step has left running does not count as a branch, because a replay would not start that work.
+        """
         self._attempt = attempt
         self._is_leftover = is_leftover
         self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
@@ -64,7 +75,10 @@ class Activity:
         """The context managers that some of those tasks are inside."""
 
     def note_caller(self, flow: object) -> None:
-        """Call it from the branch itself. A pool's thread is a branch only while it works for its present future."""
+        """Remember a branch that calls a step or a wait. Call this method from the branch itself.
+
+        A pool's thread is a branch only while it works for its current future, so the future is remembered instead.
+        """
         if flow is not self._attempt.thread_or_task:
             future = blocking.served_future(outermost_first(sys._getframe())) if is_thread(flow) else None
             branch = future or flow
@@ -73,6 +87,7 @@ class Activity:
 
     @contextmanager
     def pausing(self, flow: object) -> Iterator[None]:
+        """Count this asyncio task or thread as blocked in Rota for the duration of the block."""
         self.paused.add(flow)
         try:
             yield
@@ -87,7 +102,10 @@ class Activity:
 
     @gc_paused
     def may_call(self) -> bool:
-        """Return whether a branch is busy, and does not merely queue for a semaphore that a branch blocked in Rota holds."""
+        """Return whether some branch is busy, and so may yet call a step.
+
+        A branch does not count as busy if it only queues for a semaphore whose holder is blocked in Rota.
+        """
         paused = self.paused.copy()
         for task in (each for each in paused - self._entered.keys() if hasattr(each, "get_loop")):
             with suppress(RuntimeError):  # its loop is closed
@@ -137,8 +155,11 @@ class _Walk:
         self._waiting = waiting
         self._visited: set[object] = set()
         self._joiners: defaultdict[object, list[Any]] = defaultdict(list)
+        """By task, thread, future or lock, the "joiners" that wait for it."""
 
     def visit(self, branch: object) -> None:
+        """Add a branch to the snapshot, and then everything that the branch waits for, directly or indirectly."""
+        # Each entry has something to visit, and the frames of the branch that waits for it. `_line` reads those frames.
         left: list[tuple[Any, Frames]] = [(branch, ())]
         while left:
             each, outer = left.pop()
@@ -159,7 +180,10 @@ class _Walk:
                     self._joiners[other].append(each)
 
     def close(self) -> Survey:
-        """Return the snapshot. The frames that were read refer to this object, and would keep the task's variables alive."""
+        """Return the snapshot, and clear this object.
+
+        The frames that were read refer to this object. That reference cycle would keep the task's variables alive.
+        """
         survey = self.survey
         vars(self).clear()
         return survey
@@ -167,9 +191,11 @@ class _Walk:
     def threads(self) -> Iterator[object]:
         """Yield the threads, and the futures of pools, that were given the job or its context."""
         pools = blocking.pool_threads()
-        queued = [item for queue in set(pools.values()) for item in blocking.queued_items(queue)]  # first, as they move on
+        # Read the queues before the threads, because an item moves from a queue to a thread and could otherwise be missed.
+        queued = [item for queue in set(pools.values()) for item in blocking.queued_items(queue)]
         taken = {thread: blocking.taken_item(self._stack(thread)) for thread in pools}
-        # A pool that counts fewer idle threads than it has without work has given one an item that it has not taken yet.
+        # Count each pool's threads that have no item. If the pool itself counts fewer idle threads, then it has assigned an
+        # item to a thread that has not taken the item yet.
         free = Counter(blocking.pool_of(self._stack(thread)) for thread, item in taken.items() if item is None)
         self.survey.in_transit = any(blocking.idle_threads(pool) < count for pool, count in free.items() if pool is not None)
 
@@ -213,14 +239,14 @@ class _Walk:
         if not is_thread(each) or each in self._waiting:
             return ()
         frames = self._stack(each)
-        # The thread may belong to the application, as in `drain`.
+        # The task's thread may belong to the application, as in `drain`. Drop the frames outside the call of the task.
         entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
         if entries and each is self._attempt.thread_or_task:
             return tuple(frames[entries[-1] :])
         return tuple(frames)
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
-        """Return what must be idle for this to be idle, or `None` if it is busy."""
+        """Return the objects that must all be idle for `each` to be idle, or `None` if `each` is busy."""
         if each in self._waiting:
             return []
         if not (is_thread(each) or hasattr(each, "done")):
@@ -229,6 +255,7 @@ class _Walk:
             return blocking.joined_by_thread(frames)
         if not hasattr(each, "get_coro"):  # a future, and no asyncio task
             return blocking.joined_by_future(each) or self._threads_for(each)
+        # `_fut_waiter` is the future on which an asyncio task is suspended. Without a pending one, the task can run.
         if (waiter := each._fut_waiter) is None or waiter.done():
             return None
         self.survey.idle.add(waiter)
@@ -237,7 +264,7 @@ class _Walk:
         return blocking.joined_by_task(frames) or [waiter]
 
     def _threads_for(self, future: object) -> list[object] | None:
-        """Return the thread that works for a future, or all those of the full pool in which it is queued."""
+        """Return the thread that works for a future. If the future is queued in a full pool, return all the pool's threads."""
         if future in self._servers:
             return [self._servers[future]]
         return list(self._queued[future]._threads) if future in self._queued else None
@@ -268,7 +295,7 @@ class _Walk:
         return {item.future: pool for pool in full for item in blocking.queued_items(pool._work_queue)}
 
     def _line(self, frames: Frames) -> str:
-        """Return the innermost line of the application, or else the outermost."""
+        """Describe the innermost frame of the application's own code, or else the outermost frame of a library."""
         libraries = tuple(map(sysconfig.get_path, ("stdlib", "purelib", "platlib")))
         frames = tuple(each for each in frames if _package(each) not in ("rota", "threading", "concurrent"))
         own = [each for each in frames if _package(each) == self._package or not each.f_code.co_filename.startswith(libraries)]

@@ -9,7 +9,7 @@ from rota.model.step_advice import mismatch, mismatch_warning, retry_from
 from rota.rules.steps.replay import StoredError
 
 _MAX_WARNINGS = 10
-"""In one run. A loop may pass the current time to each of its steps."""
+"""The most warnings in one run. A loop that passes the current time to each step would otherwise warn for every step."""
 
 
 class Arguments:
@@ -21,9 +21,13 @@ class Arguments:
         self._warnings = 0
 
     def check(self, call: Call, saved: StoredError | tuple[str, str]) -> None:
-        """Record a warning, or fail the job, if this error or value is of a call with other arguments."""
+        """Record a warning, or fail the job, if the `saved` outcome came from a call with other arguments.
+
+        `saved` is the step's error, or else the stored name and the JSON of its value.
+        """
         digest: str | int | None
         if isinstance(saved, StoredError):
+            # Rota 0.2.0 saves `digest` in place of `arguments`.
             digest = saved.error.arguments or saved.error.digest
         else:
             _stored, text = saved

@@ -1,8 +1,13 @@
 """The retries and the timeout of one step, from `CurrentJob.using`.
 
-To the replay, such a step is one call that has not ended yet. Only the error of its last attempt becomes the step's error.
-A failed call may have consumed its arguments, so the task runs again and makes new ones, unless they are known to be fresh.
-Where a replay would itself do harm, the task runs again only if there is evidence that the arguments were used or changed.
+Between its attempts, such a step looks to the replay like one call that has not ended yet. Only the error of the last attempt
+becomes the step's error.
+
+A failed call may have consumed its arguments. The task therefore runs again to make new arguments, unless the old ones are
+known to be fresh. Where a replay would itself do harm, the task runs again only if there is evidence that the arguments were
+used or changed.
+
+A "repeat" is another call after a transaction conflict. It counts as part of the same attempt.
 """
 
 from __future__ import annotations
@@ -81,7 +86,7 @@ class StepAttempts:
         self._repeats = journal.replay_state.conflicts.get(call.step, 0)
         """How often the running attempt was repeated after a conflict."""
         self._needs_new_inputs = False
-        """Whether a call has failed in this run, and the next must not get the same objects."""
+        """Whether a call has failed in this run, and the next call must not get the same argument objects."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         if options is not None:
@@ -91,12 +96,13 @@ class StepAttempts:
                 run.fail(error)
 
     async def wait(self) -> bool:
-        """Return when the next attempt is due, and whether one has failed before it."""
+        """Wait until the next attempt is due. Return whether an earlier attempt has failed or had a conflict."""
         last = None if self._options is None else self._last()
         if last is not None:
             await self._wait_until_due(last)
         if self._needs_new_inputs:
             await self._end_run(last)
+        # `number` is above 0 if this run has called the step's function before.
         if self._call.number and not self._inputs.are_fresh():
             log.warning(
                 "job %s (%s): the step %r is called again with the objects of its failed call: "
@@ -118,16 +124,20 @@ class StepAttempts:
             await self._park(self._call, self._suspension(last))
 
     async def _end_run(self, last: FailedAttempt | None) -> NoReturn:
-        """Raise `Suspend` once the steps of other branches have ended. An earlier exception might cancel those."""
+        """Raise `Suspend` once the steps of other branches have ended. Raising earlier might cancel those steps."""
         self._call.needs_new_run = True
         if self._run.client.app.eager:
             self._run.wants_replay = True
+        # The loop below ends only when `_park` raises.
         cause = _CONFLICT if last is None or self._repeats else last.summary
         while True:
             await self._park(self._call, Suspend(0, self._reason(cause)))
 
     async def _back_off(self) -> None:
-        """Wait before a repeat. In the new run, not the old, so that branches which were in conflict start apart."""
+        """Wait for a random time before a repeat.
+
+        If the repeat needs a new run, the wait is in the new run, so that the branches that were in conflict start apart.
+        """
         seconds = conflict_delay(self._repeats, random.random()) / SECOND  # noqa: S311  # for jitter
         if self._call.blocking:
             time.sleep(seconds)  # noqa: ASYNC251  # a blocking call must not yield
@@ -157,8 +167,10 @@ class StepAttempts:
         last = self._last() if timed_out else None  # the timer has recorded a timeout already
         if last is None:
             last = self._record(error, self._options)
-        if not (must_roll_back or is_locked):  # otherwise the end of the run writes it
+        # With a transaction open around the step, the record of the failed attempt is written at the end of the run.
+        if not (must_roll_back or is_locked):
             await run.io(call, self._journal.flush)
+        # `until` is the time of the next attempt.
         is_last = last.until is None
         if run.client.app.eager:  # the transaction may be that of the job's caller, which no replay rolls back
             is_last |= must_roll_back
@@ -181,7 +193,8 @@ class StepAttempts:
         must_roll_back, is_locked = await resources.after_error(self._inputs)
         if must_roll_back and run.client.app.eager:
             return False
-        if must_roll_back or call.has_inner or not self._may_reuse_inputs(resources):  # a run calls each inner step once
+        # A step with inner steps can be repeated only in a new run, because a run calls each inner step once.
+        if must_roll_back or call.has_inner or not self._may_reuse_inputs(resources):
             if run.attempt.task.at_most_once:
                 return False
             self._needs_new_inputs = True
@@ -198,7 +211,8 @@ class StepAttempts:
 
     def _may_reuse_inputs(self, resources: StepResources, *, avoids_replay: bool = False) -> bool:
         """Return whether the next call may get the same arguments, and the same per-job resources of the task."""
-        if self._run.attempt.task.at_most_once:  # a mere doubt must not repeat its code outside steps
+        # A new run would repeat the task's code outside steps, so only evidence of use rules the inputs out.
+        if self._run.attempt.task.at_most_once:
             return not self._inputs.are_used()
         if resources.own.shared:
             return False
@@ -207,7 +221,11 @@ class StepAttempts:
         return self._inputs.are_fresh()
 
     def _is_alone(self) -> bool:
-        """A replay would repeat a step around this one, and it waits for other branches, which may win a race meanwhile."""
+        """Return whether the task function itself has called this step, and no other call is in progress.
+
+        Otherwise a replay can do harm. It would repeat a step around this one. It would also wait for the other branches, which
+        may win a race meanwhile.
+        """
         return self._call.flow is self._run.attempt.thread_or_task and self._branches.in_progress() == [self._call]
 
     @contextmanager
@@ -222,6 +240,7 @@ class StepAttempts:
         timeout = options.timeout
 
         def expire() -> None:
+            """Runs in the timer's thread. Record the timeout as a failed attempt, and have the worker end the run."""
             with lock:
                 if ended.is_set() or run.attempt.interrupted:
                     return
@@ -273,7 +292,7 @@ class StepAttempts:
         return next((each for each in reversed(failed) if each.tries == self._call.tries), None)
 
     def _record(self, error: Exception, options: _Options) -> FailedAttempt:
-        """Decide what follows a failed attempt, and queue that."""
+        """Decide whether and when the step is retried, and queue the record of the failed attempt in the journal."""
         job, step = self._run.job, self._call.step
         last = self._last()
         number = 1 if last is None else last.number + 1

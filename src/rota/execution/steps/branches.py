@@ -1,4 +1,8 @@
-"""Blocks unfinished waits while other branches of the job run, and suspends the job once none can."""
+"""Blocks unfinished waits while other branches of the job run, and suspends the job once no branch can make progress.
+
+A wait that is blocked here is "parked", and a wait "looks" when it polls for its outcome. `Suspend.parked` means something
+else: that the suspension has no deadline. A `Suspend` that has a `__cause__` comes from an outage of the store.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ from rota.model.control import Halt, Suspend
 _LOOK_INTERVAL = 1.0
 """Seconds between the polls of blocked waits. The interval grows with their number."""
 _MAX_LINGER = 600.0
-"""Seconds for which steps may run, without any of them ending, before a run that has no timeout ends without them."""
+"""How many seconds a run without a timeout waits for running steps while none of them ends. Then the run ends."""
 _MAX_TRANSIT = 5.0
 """Seconds that a pool's thread has to wake up and show whether its new work is the job's."""
 _GRACE = 0.05
@@ -34,10 +38,13 @@ _MIN_POLL, _MAX_POLL = 0.001, 0.1
 
 @dataclass(eq=False)
 class _Parked:
+    """A blocked wait, with the suspension that it asks for and the time at which that suspension would end."""
+
     suspend: Suspend
     until: Micros
     wake: Callable[[], object] = lambda: None
     raises: BaseException | None = None
+    """Set to make the wait raise this exception when it wakes."""
 
 
 class Branches:
@@ -51,7 +58,7 @@ class Branches:
         self._calls: set[Call] = set()
         self._parked: dict[Call, _Parked] = {}
         self._blocked: Counter[Call] = Counter()
-        """The parked waits, and the steps around them."""
+        """The parked waits and the steps around them, each with the number of parked waits that block it."""
         self.last_arrival = run.job.due
         """Every wait that looks now finds what arrived up to this time."""
         self._moved_at = monotonic()
@@ -64,12 +71,14 @@ class Branches:
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
         """The suspensions that end the run, each with the time at which it ends."""
         self._waiting: Container[object] | None = None
-        """The branches that waited when the job was suspended, if the suspension blocks the others."""
+        """The branches that were waiting when the job was suspended. Set only if `_holds_up` is true for the suspension."""
         self._peers: Container[object] = ()
-        """The asyncio tasks that existed then."""
+        """The asyncio tasks that existed when the job was suspended."""
         self._raising: set[object] = set()
         """The branches that raise what ends the run, and those that await them."""
         self._runs_again = False
+        """Whether a step was refused because the run was ending, so that the job must run again at once."""
+        # `end` sets `_is_ending` and `_has_failed` when the task function has ended. `close` sets `_is_closed` after that.
         self._is_ending = self._is_closed = self._has_failed = False
 
     def enter(self, call: Call) -> None:
@@ -89,7 +98,10 @@ class Branches:
             self._moved()
 
     def note_arrival(self, arrival: Micros | None) -> None:
-        """A wait has found a signal or message. The waits that looked before that came may have missed an earlier one."""
+        """Note that a wait has found a signal or message that arrived at this time, and make the parked waits poll again.
+
+        A wait that last polled before this arrival may have missed a signal or message that arrived even earlier.
+        """
         with self._run.lock:
             if arrival is None or arrival <= self.last_arrival:
                 return
@@ -115,6 +127,7 @@ class Branches:
             self._replay.leave(call)
             self._parked[call] = parked
             self._blocked.update(_with_outer(call))
+            # All parked waits poll together, so this allows about 200 polls per second at most.
             interval = max(_LOOK_INTERVAL, len(self._parked) / 200)
             if not (suspend.parked or call.needs_new_run):
                 interval = min(interval, suspend.wait / SECOND)
@@ -124,6 +137,7 @@ class Branches:
             self._wake_first()
 
         def pause(wake: Callable[[], object]) -> float | None:
+            # `None` ends the pause. Only the wait that was parked first calls `_decide`, on behalf of all the waits.
             parked.wake = wake
             if self._is_closed:
                 parked.raises = suspend
@@ -144,7 +158,10 @@ class Branches:
             raise parked.raises
 
     async def win(self, call: Call) -> None:
-        """Return when a wait that is over goes next. A run that an outage has ended decides no race: a rival may be missing."""
+        """Block a finished wait until it is the next call to return.
+
+        If the run has ended for a reason such as an outage, raise that reason instead. A rival in the race may be missing then.
+        """
         await self._replay.quiet(call)
         if (halt := self._run.halt) is not None and not _holds_up(halt):
             raise halt
@@ -155,7 +172,11 @@ class Branches:
             await self.park(call, Suspend(0, "has ended", parked=True))
 
     def suspend(self, call: Call, suspend: Suspend, *, at_end: bool = False) -> None:
-        """Note that a call raises this, and so ends the run. A wait that the task has abandoned does not."""
+        """Note that a call raises this suspension, which ends the run.
+
+        A wait that the task has abandoned cannot end the run. `at_end` marks a suspension from Rota's own work after the task
+        function has ended.
+        """
         with self._run.lock:
             if self._is_ending and not (at_end or self._suspended):
                 return
@@ -170,7 +191,10 @@ class Branches:
                 self._note(call, suspend, self._run.now() + suspend.wait)
 
     def propagate(self, call: Call, halt: Halt | Suspend) -> None:
-        """A call raises what ends the run. Raise that in the branches that wait for it too, or a race would get a winner."""
+        """Raise `halt`, which this call is raising, also in the branches that await the call or a parked wait.
+
+        Otherwise a race could take the call that raises for its winner.
+        """
         with self._run.lock:
             if self._replay.is_concurrent and not self._is_ending and call.flow not in self._raising:
                 self._raising |= self._run.activity.raise_in_joiners({each.flow for each in (call, *self._parked)}, halt)
@@ -191,7 +215,11 @@ class Branches:
         return Suspend(max(0, min(timed, default=0) - self._run.now()), str(first), parked=not timed, listens=listens)
 
     def check_may_wait(self, call: Call, *, is_new: bool) -> None:
-        """Raise the suspension in code that has seen it, or may have mistaken the wait that raised it for finished."""
+        """Raise the run's suspension again in code that must not begin this wait.
+
+        Such code has caught the suspension, or may have mistaken the suspended wait for a finished one. `is_new` says that the
+        wait has not been saved yet.
+        """
         with self._run.lock:
             main = self._run.attempt.thread_or_task
             for raised, _ in self._suspended.values():
@@ -201,7 +229,11 @@ class Branches:
                     raise raised.error
 
     def refuse(self, call: Call, halt: Halt | Suspend) -> NoReturn:
-        """Refuse to start a step after the run has ended. Unless that end caused the call, the next run waits for it, once."""
+        """Raise `halt` instead of starting a step after the run has ended.
+
+        If the call comes from an independent branch, and is no reaction to the suspension, the job runs again at once and the
+        next run waits for the step. That happens only once for a step. If the step is late again, the job gets a warning.
+        """
         main = self._run.attempt.thread_or_task
         with self._run.lock:
             has_seen = any(each.call.flow is call.flow or each.was_caught(call, main) for each, _ in self._suspended.values())
@@ -239,7 +271,10 @@ class Branches:
                 task.add_done_callback(_read_error)
 
     def _decide(self) -> float | None:
-        """Return the seconds until the next decision, or wake all the blocked waits."""
+        """Return the seconds until the next decision, or wake all the parked waits and return `None`.
+
+        The waits are woken either to poll again, or to raise because the run ends.
+        """
         now = monotonic()
         if now >= self._look_at and self._run.halt is None:
             for call, parked in list(self._parked.items()):  # together, so that the one that finished first can win
@@ -284,7 +319,9 @@ class Branches:
             left = since + self._replay.timeout_from(since) - now
             if left > 0:
                 return left  # a thread that is in no snapshot may yet call a saved step
+        # Poll less often the longer no call has begun or ended.
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
+        # Neither a step whose retry needs a new run nor a wait with `suspend=True` waits for busy branches beyond `_GRACE`.
         if now >= since + _GRACE and any(call.needs_new_run for call in self._parked):
             return None
         if any(call.suspends for call in self._parked):
@@ -298,12 +335,15 @@ class Branches:
         if survey.busy_at is None:
             if survey.in_transit and now < since + _MAX_TRANSIT and run.is_patient(since):
                 return pause
+            # One snapshot is enough for a single thread. Several branches may have woken each other during the snapshot, so the
+            # next snapshot must confirm it.
             is_single_thread = len(survey.idle) <= 1 and not survey.loops
             if survey == earlier or is_single_thread:
                 return None
             self._await_turns(survey)
             return pause if survey.loops else 0.0
-        with suppress(Halt):  # the busy branch must not sleep as long as the waits because of a shutdown
+        # At a shutdown, record the stop. A suspension would make the busy branch sleep for as long as the waits.
+        with suppress(Halt):
             run.check_not_stopped()
             if run.is_patient(since):
                 return pause
@@ -373,7 +413,10 @@ class Branches:
 
 
 def _holds_up(halt: Halt | Suspend) -> bool:
-    """Return whether the other branches must wait too. After an outage or `replay_after_each_step`, the job soon runs again."""
+    """Return whether `halt` suspends the job for a real wait, which holds up the other branches too.
+
+    An outage or `replay_after_each_step` does not count, because the job soon runs again.
+    """
     return isinstance(halt, Suspend) and halt.__cause__ is None and (halt.parked or halt.wait > 0)
 
 

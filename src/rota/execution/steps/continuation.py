@@ -31,14 +31,18 @@ class Continuations:
         self.signals: set[str] = set()
         """The steps whose signal or message the task has got."""
         self._unreceived: dict[str, tuple[str, str]] = {}
-        """By step, the wait that has not returned, and the step that gets its signal if the job continues as new."""
+        """By step, the stored names of the wait that has not returned, and of the wait that inherits its signal."""
 
     def next_step(self, message: str) -> str:
+        """Return the name of the step that receives the next message with this name."""
         return message_step(message, self.received[message] + 1)
 
     @contextmanager
     def receiving(self, step: str, tries: int, first: str) -> Iterator[None]:
-        """Surround a wait for a signal or a message. One that loses a race may hold a value that the task never gets."""
+        """Surround a wait for a signal or a message. A wait that loses a race may hold a value that the task never gets.
+
+        `first` is the step that gets such a value if the job continues as new.
+        """
         with self._run.lock:
             self._unreceived[step] = wait_name(step, tries), wait_name(first)
         try:
@@ -75,4 +79,5 @@ class Continuations:
         with self._run.lock:
             marks = marks_of(list(self._journal.saved))
             signals = tuple(self._unreceived.values())
+        # `None` stands for the task's first version.
         return Continuation(self.args, marks, signals, streams, mark, version if version > 1 else None)

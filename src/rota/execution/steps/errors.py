@@ -1,11 +1,11 @@
 """The errors that steps have raised in a run, and whether the task has caught them.
 
-An error that the task has caught is saved permanently, so that every replay takes the same branch. Among concurrent steps, that
-may not be known yet when the next step is saved. Such an error is replayed too, but forgotten if the run fails without having
-caught it.
+An error that the task has caught is saved permanently, so that every replay takes the same branch. Among concurrent steps, the
+next step may be saved before Rota knows whether an error is caught. Such an error is held in a mark. It is replayed too, but it
+is forgotten if the run fails without having caught it.
 
-Errors, like typed values, are stored under names derived from the step's, so an older worker calls the step again. A version
-gate would instead stop that worker at the first caught error.
+Errors, like typed values, are stored under names derived from the step's name. An older worker does not find them, and calls
+the step again. Guarding errors with a version gate would instead stop that worker at the first caught error.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ class Raised:
     error: BaseException
     call: Call
     peers: Container[object]
-    """The asyncio tasks that existed then."""
+    """The asyncio tasks that existed when the exception was raised."""
 
     @property
     def is_unread(self) -> bool:
-        """Whether it is stored in an asyncio task or in a pool's `Future` whose result was never retrieved."""
+        """Whether the exception is stored in an asyncio task or in a pool's `Future` whose result was never retrieved."""
         if not self.call.in_thread:
             return bool(getattr(self.call.flow, "_log_traceback", False))  # asyncio's flag for an unretrieved exception
         return next(self._passed_pool(), False)
@@ -56,7 +56,10 @@ class Raised:
         return (frame.f_globals.get("__name__") in _POOLS for frame, _ in walk_tb(self.error.__traceback__))
 
     def is_behind(self, call: Call, main: object) -> bool:
-        """Return whether this call is made by code that can have seen the exception, and not by a sibling."""
+        """Return whether this call is made by code that can have seen the exception, and not by a sibling branch.
+
+        `main` is the thread or asyncio task of the task function. Siblings are the other threads, and the `peers`.
+        """
         if call.flow is main:
             return True
         is_sibling = call.in_thread or call.flow in self.peers
@@ -77,11 +80,11 @@ class Raised:
 class _Error(Raised):
     saved: FailedTry
     mark: str | None = None
-    """The mark that holds it until it is caught."""
+    """The stored name of the mark that holds the error until the task catches it."""
     is_read: bool = False
-    """Whether a step has begun while it was stored in no task or `Future`."""
+    """Whether a step has begun while the error was not lying unretrieved in an asyncio task or a `Future`."""
     went_on: bool = False
-    """Whether a step has begun in code that can have seen it."""
+    """Whether a step has begun in code that can have seen the error."""
 
     @property
     def may_be_caught(self) -> bool:
@@ -116,14 +119,14 @@ class Errors:
         return self._journal.replay_state.errors.get(call.ended)
 
     def raised(self, call: Call, error: BaseException, saved: FailedTry | None = None) -> None:
-        """Note a new error of a step. It replaces an earlier one of the same call, which the task never got."""
+        """Note a new error of a step. The new error replaces any earlier error of the same call, which the task never got."""
         digest = call.arguments.digest if call.arguments else None
         saved = replace(
             saved or failed_try(error), seconds=self._run.seconds, inner_tries=dict(call.inner_tries), arguments=digest
         )
         with self._run.lock:
             self._open = [each for each in self._open if each.call is not call]
-            # A replay need not reach a step that was cancelled before it began, or with its job.
+            # A replay need not reach a step that was cancelled before it began, or that was cancelled together with its job.
             is_ordered = (call.was_begun or call.waits) and not self._run.attempt.interrupted and self._run.halt is None
             mark = self._replay.ended(call, saved) if is_ordered else None
             self._open.append(_Error(error, call, self.peers(), saved, mark))
@@ -138,13 +141,18 @@ class Errors:
         raise error
 
     def replayed(self, call: Call, error: BaseException, stored: StoredError) -> None:
+        """Note that a saved error is raised again. An error without a mark is already known to be caught."""
         with self._run.lock:
             errors = self._caught if stored.mark is None else self._open
             errors.append(_Error(error, call, self.peers(), stored.error, stored.mark))
             self.count(call, stored.error)
 
     def count(self, call: Call, saved: FailedTry) -> None:
-        """Note that a step has raised, or would have if its function had been called."""
+        """Count an error of a step, whether new or replayed.
+
+        A replay does not call the step's function, so the counts of its inner steps are restored from `saved`. Each step around
+        the call remembers the counts too, for its own saved error.
+        """
         self.latest[call.step] = saved
         for name, tries in (saved.inner_tries | {call.step: call.tries + 1}).items():
             self.tries[name] = tries
@@ -154,7 +162,10 @@ class Errors:
                 outer = outer.outer
 
     def note(self, call: Call) -> bool:
-        """Queue the errors that the task has caught, now that this call begins. Return whether to write before it goes on."""
+        """Queue the errors that the task has caught, now that this call begins.
+
+        Returns whether the journal must be written before the call goes on.
+        """
         main = self._run.attempt.thread_or_task
         due = False
         with self._run.lock:
@@ -162,11 +173,13 @@ class Errors:
             self.latest.pop(call.step, None)
             if self._run.halt is None:
                 for each in list(self._open):
-                    if each.call.event is not None:  # it still waits for its turn, so no task that exists can have seen it
+                    # The failed call still waits for its turn to raise, so no existing asyncio task can have seen the error.
+                    if each.call.event is not None:
                         each.peers = self.peers() or each.peers
                         continue
                     went_on = each.is_behind(call, main)
-                    # A manual retry repeats a gather or a wait unless its error is saved permanently.
+                    # Calling the same step again shows that the error was caught. For a gather or a wait, it is enough that the
+                    # task went on, because a manual retry would repeat the wait unless its error is saved permanently.
                     if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
                         self._save(each)
                         due = True
@@ -179,12 +192,16 @@ class Errors:
         return due
 
     def forget_uncaught(self, leaving: BaseException) -> bool:
-        """Mark for a retry the steps whose errors the task has not caught. Return whether to write."""
+        """Mark for a retry the steps whose errors the task has not caught. Return whether the journal must be written.
+
+        `leaving` is the exception with which the task function has ended.
+        """
         left = set(map(id, causes(leaving)))
         with self._run.lock:
             uncaught = [each for each in self._open if id(each.error) in left or not each.may_be_caught]
             marks = [each.mark for each in uncaught if each.mark]
             unwritten = dict(self._journal.unwritten())
+            # If none of these errors has reached the store, there is nothing to forget.
             if unwritten.keys() >= set(marks):
                 return False
             self._journal.mark("", Mark(forgotten=marks, strict=any(each.went_on for each in uncaught)))
@@ -206,9 +223,11 @@ class Errors:
         return f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"
 
     def why_stuck(self, error: BaseException | None = None) -> str | None:
-        """Return advice for a run that ends without a new error of a step, although a step has never got past its error.
+        """Return advice if a step is stuck: its caught error is replayed, and no later call of the step has replaced that
+        error.
 
-        With `error`, only if that was raised while the saved error was handled.
+        There is no advice while any step's error is uncaught. If `error` is given, there is advice only if `error` was raised
+        while the task handled the saved error.
         """
         chain = list(causes(error))
         stuck = (each for each in self._caught if each.call.step in self.latest and not each.saved.cancelled)
@@ -224,7 +243,8 @@ class Errors:
 
     def _save(self, error: _Error) -> None:
         """Queue an error that the task has caught, so that every replay raises it."""
-        for handled in causes(sys.exception()):  # the replay of a timeout need not wait for it
+        # If a timeout has cancelled the step, save a `TimeoutError`, so that a replay need not wait for the timeout again.
+        for handled in causes(sys.exception()):
             if error.saved.cancelled and issubclass(type(handled), TimeoutError) and handled.__cause__ is error.error:
                 error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         self._open.remove(error)

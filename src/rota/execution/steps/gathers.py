@@ -1,4 +1,8 @@
-"""Enqueues the jobs of a gather, and finds out whether they have finished."""
+"""Enqueues the jobs of a gather, and finds out whether they have finished.
+
+The gathering job has one link to each gathered job. A link's `parent` is the id of the gathered job, `n` is its number in the
+gather, and `outcome` is `None` until it has finished.
+"""
 
 from __future__ import annotations
 
@@ -72,12 +76,13 @@ class Gathers:
         try:
             return self._look(call, gather)
         except Suspend as suspend:
+            # A suspension with a cause comes from an outage. One without a cause waits for the jobs.
             if suspend.__cause__ is None:
                 self._check_early(call.step, gather)
             raise
 
     def _check_early(self, name: str, gather: Gather) -> None:
-        """Check the calls and results now, which a real run does only when all the jobs have finished."""
+        """In a rehearsal, check the calls and the results so far. A real run does so only when all the jobs have finished."""
         with suspended_if_unavailable():
             children = children_of(gather.task, self._run.client)
             links = list(self._links(name))
@@ -91,10 +96,12 @@ class Gathers:
         fail_fast = check_flag("fail_fast", gather.fail_fast)
         children = children_of(gather.task, run.client)
         deadline = self._waits.deadline(gather.timeout)
+        # Such a gather may end before all its jobs have finished, so it saves a wait with a deadline.
         listens = fail_fast or gather.timeout is not None
         if listens:
             deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
         elif name in self._journal.saved:
+            # The gather has no deadline. This only records that the task calls it again after cancelling it.
             self._waits.renewed(call, deadline, deadline)
         if name not in self._journal.saved:
             try:
@@ -111,9 +118,11 @@ class Gathers:
             counts = run.reader().waiting([run.job.id], name).get(run.job.id)
             if counts is not None and counts.open:
                 self._wait(call, counts, deadline if listens else None, fail_fast)
-            # Only the calls of a gather from an earlier run are matched with its jobs. The list outlasts an iterator.
+            # Only a gather from an earlier run has its calls matched with its jobs. The calls are kept as a list, because an
+            # iterator would be empty at the next look.
             calls = gather.calls = [] if is_new else list(gather.calls)
             links = [] if counts is None else self._final_links(name)
+            # All the jobs were counted as finished. An unfinished or missing link means that the store has lost writes.
             if any(link.outcome is None for link in links) or (is_new and len(links) != gather.enqueued):
                 run.diverge()
             positions: Sequence[int]
@@ -136,6 +145,7 @@ class Gathers:
 
     def _advice(self, name: str, failed: Link) -> str:
         """Name the remedy if a plain retry would not repeat this job of a gather."""
+        # Reads at most one link of a name, to test whether such a link exists.
         links = partial(self._run.reader().links, self._run.job.id, 1)
         if not is_missing(failed) and links(name + AT_MOST_ONCE):
             return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
@@ -149,7 +159,9 @@ class Gathers:
             if children.at_most_once:
                 self._journal.add(stored_name(call.step, ONCE), "null")
             names = [f"task {children.task}", *(_FIELD + field for field in children.fields(jobs))]
-            saved = {"jobs": len(jobs)} | dict.fromkeys(names, 0) | call_keys(values)  # older workers read only numbers
+            # Older workers accept only numbers as values here, so the names of the task and its fields are keys with the value
+            # 0. The other keys are digests of the calls, each with the call's position.
+            saved = {"jobs": len(jobs)} | dict.fromkeys(names, 0) | call_keys(values)
             self._replay.add(call, call.step, msgspec.json.encode(saved).decode(), jobs)
             self._journal.flush()
             if suspend := self._journal.refused.get(call.step):
@@ -168,13 +180,16 @@ class Gathers:
         return each_link(self._run.reader(), self._run.job.id, name)
 
     def _final_links(self, name: str) -> list[Link]:
-        """Read the links whose results the task gets. After a failover, their jobs may run again and return others."""
+        """Read the links whose results the task gets, and add the successful ones to the read set.
+
+        After a failover, the gathered jobs may run again and return other results.
+        """
         links = list(self._links(name))
         self._journal.note_read(name, (link for link in links if link.outcome is State.SUCCEEDED))
         return links
 
     def _wait(self, call: Call, counts: Waiting, deadline: Micros | None, fail_fast: bool) -> None:
-        """Suspend the job, or cancel the unfinished jobs of its gather and raise. Return if there are none after all."""
+        """Suspend the job, or cancel the unfinished jobs of its gather and raise. Return if no job is unfinished after all."""
         self._run.check_not_rehearsed()
         jobs = f"{counts.open:,} of the {counts.total:,} jobs of the step {call.step!r}"
         if deadline is None:
@@ -197,7 +212,11 @@ class Gathers:
         return None
 
     def _until_finished(self, reason: str) -> Suspend:
-        """Return the suspension of a gather without a deadline. Among several branches, it must not wait for all their jobs."""
+        """Return the suspension of a gather without a deadline.
+
+        With several branches, the job must not stay suspended until the jobs of all its gathers have finished. It therefore
+        listens, if the store supports signals.
+        """
         if self._replay.is_concurrent:
             with suppress(NotSupported):
                 self._run.signal_store().require(SIGNALS)
@@ -238,6 +257,8 @@ class Gathers:
         elif keys.pop(f"task {children.task}", None) is None:  # the saved gather is of another task
             match = None
         else:
+            # Try three comparisons in turn: the digests of the calls, the digests without the defaults of fields that are new
+            # since the gather was saved, and `find_equal`.
             match = match_calls(keys, values, machine_now())
             if match is None or match.changed:
                 known = children.values_without_new_defaults(calls, fields)
@@ -247,7 +268,7 @@ class Gathers:
                 positions = children.find_equal(calls, links)
                 if positions is not None:
                     match = Match(positions)
-        # Without results, it is harmless if a call is missing, perhaps because its job did its work.
+        # Fewer calls than jobs are accepted if the task keeps no results. A call may be missing because its job did its work.
         if match is None or (len(values) < count and children.keeps_result is not False):
             problem = f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same"
             self._run.abandon(mismatch(problem, f"{advice}, and {retry_from(name)}"))

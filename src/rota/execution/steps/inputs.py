@@ -22,7 +22,7 @@ _IMMUTABLE = (NoneType, bool, int, float, str, bytes, Decimal, UUID, date, datet
 _CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
 _MAX_DEPTH = 20
-"""Both bounds are below those at which a digest leaves an argument out."""
+"""`_MAX_VALUES` and `_MAX_DEPTH` are below the bounds at which a digest leaves an argument out."""
 
 
 class StepInputs:
@@ -56,9 +56,10 @@ class StepInputs:
                 yield cell.cell_contents
 
     def are_fresh(self) -> bool:
-        """Return whether another call is known to get what the first did: a module's function, and unchanged plain data.
+        """Return whether a second call is known to get the same inputs as the first call.
 
-        Any other object may have state that Rota cannot see, as may a method or a function that the task has defined.
+        That needs a module-level function, and arguments that are plain data and unchanged. Any other object may have state
+        that Rota cannot see. A method, or a function defined inside the task, may have such state too.
         """
         function = self._function
         if type(function) is not FunctionType or function.__closure__ or "<locals>" in function.__qualname__:
@@ -72,9 +73,9 @@ class StepInputs:
         return any(map(_is_consumable, self._reachable()))
 
     def seem_untouched(self) -> bool:
-        """Return whether the inputs are unused, no container has grown, and no variable or attribute has another value.
+        """Return whether the inputs are unused, no container has grown, and no variable or attribute has been reassigned.
 
-        Such a value may be a position, as the offset of a pager is.
+        A reassigned value may be a position in the input, such as the offset of a pager.
         """
         if self.are_used() or any(len(container) != length for container, length in self._lengths):
             return False
@@ -110,12 +111,14 @@ def _is_consumable(value: Any) -> bool:
     if issubclass(kind, IOBase):
         with suppress(ValueError):  # it is closed
             return bool(value.readable())
+    # `count` and `cycle` never run out.
     return issubclass(kind, Iterator | AsyncIterator) and kind not in (itertools.count, itertools.cycle)
 
 
 def _are_plain(values: list[Any]) -> bool:
     """Return whether these values consist only of built-in containers and immutable values, within the bounds."""
     count = 0
+    # Each pass checks one level of nesting.
     for _ in range(_MAX_DEPTH):
         members: list[Any] = []
         for value in values:

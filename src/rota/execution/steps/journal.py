@@ -1,4 +1,9 @@
-"""What a job has saved, and the one queue through which a run saves more."""
+"""What a job has saved, and the one queue through which a run saves more.
+
+Each entry is stored as a link of the job. Its stored name consists of a step's name and an optional tag, which says what the
+entry holds. The empty tag is a plain value, and the empty step name marks an entry about the whole run. See
+`rota.rules.steps.names`.
+"""
 
 from __future__ import annotations
 
@@ -54,11 +59,11 @@ class Journal:
         self.is_loaded = False
         self.replay_state = ReplayState()
         self.saved: dict[str, str] = {}
-        """The entries of earlier runs and of this one, by stored name. Some of the latter may still be queued."""
+        """The entries of earlier runs and of this run, by stored name. Entries of this run may still be queued."""
         self.postponed: set[str] = set()
         """The steps of this run that are saved only with the task's block or transaction."""
         self.joined: set[str] = set()
-        """Those of them that were written in a transaction."""
+        """The postponed steps that were written in a transaction."""
         self.refused: dict[str, Suspend] = {}
         """The gathers whose jobs a full store has refused, each with the suspension that it must raise."""
         self.has_progressed = False
@@ -66,6 +71,7 @@ class Journal:
         self._unreached: str | None = None
         """The step that earlier runs saved last, until this run reaches it."""
         self._numbers: Counter[tuple[str, str]] = Counter()
+        """By step and tag, the number at which `add_numbered` begins to search."""
         self._queue: deque[Entry] = deque()
         self._written = 0
         """How many entries have left the queue."""
@@ -86,7 +92,8 @@ class Journal:
                 self.replay_state = read_replay_state(saved.items())
                 self.saved = saved
                 self._unreached = next((step for step, tag in map(split_name, reversed(saved)) if tag in _PROGRESS), None)
-                if saved:  # the last entry stands for all the earlier ones
+                # A failover loses only the latest writes, so if the store has the last entry, it has all the earlier ones.
+                if saved:
                     last = next(reversed(saved))
                     self._run.read_set.add([self._run.read_set.step(last)])
                 self.is_loaded = True
@@ -100,7 +107,9 @@ class Journal:
         return None
 
     def fields(self, name: str, required: str, kind: str) -> dict[str, int]:
-        """Return the saved value of a wait, or fail the job if it is no such wait."""
+        """Return the saved fields of a wait. Fail the job if the field `required` is missing. `kind` names the wait in the
+        error.
+        """
         fields: dict[str, int] = {}
         with suppress(msgspec.MsgspecError):
             fields = msgspec.json.decode(self.saved[name], type=dict[str, int])
@@ -166,8 +175,12 @@ class Journal:
         return self._written < self._last_warning
 
     def went_on_after(self, name: str) -> bool:
-        """Return whether the task can have got the outcome of this wait: a mark says so, or later steps were saved."""
+        """Return whether the task can have got the outcome of the wait with this stored name.
+
+        Among concurrent steps, a mark records that the wait has ended. Otherwise the evidence is a later saved step.
+        """
         step, tag = split_name(name)
+        # `seconds` is set once steps have run concurrently.
         if self.replay_state.seconds is not None and name not in self.replay_state.unordered:
             mark_names = (stored_name(step, SEEN, number) for number in count())
             marks = takewhile(lambda each: each in self.saved, mark_names)
@@ -176,13 +189,17 @@ class Journal:
         return self.last_progress() not in (None, name)
 
     def last_progress(self, before: str | None = None) -> str | None:
-        """Return the stored name of the latest step or wait. `before` names the latest, to get the one before it."""
+        """Return the stored name of the latest step or wait. Pass the latest name as `before` to get the one before it."""
         with self._run.lock:
             return next((each for each in reversed(self.saved) if _tag(each) in _PROGRESS and each != before), None)
 
     def note_read(self, name: str, links: Iterable[Link]) -> None:
-        """Note the links from which the wait with this stored name gets its outcome. They may be newer than the claim."""
+        """Note the links from which the wait with this stored name gets its outcome.
+
+        The links may have been written after this run's claim, so the claim is checked first.
+        """
         self._run.check_claim()
+        # If the task went on, a later entry in the read set already vouches for these links.
         if not self.went_on_after(name):
             self._run.read_set.add(links)
 
@@ -233,6 +250,7 @@ class Journal:
         def append(store: JournalStore, known: list[Link]) -> Appended:
             return store.append_step(*run.claim, known, *entry, run.client.app.now())
 
+        # Raising makes `persist` retry. Only a gather whose jobs a full store keeps refusing is dropped instead.
         def write() -> bool:
             try:
                 return run.read_set.write(run.read_set.step(entry.name), append)
@@ -254,7 +272,10 @@ class Journal:
             self._count_progress()
 
     def _drop_gather(self, name: str, error: StoreUnavailable, delay: float) -> None:
-        """Leave a gather to the next run. Waiting would hold up the later entries, and the jobs that can free memory."""
+        """Leave a gather to the next run.
+
+        Waiting for the full store would hold up the later entries, and take a slot from the jobs that can free memory.
+        """
         run = self._run
         suspend = Suspend(int(delay * SECOND), f"the store is unavailable: {error}")
         suspend.__cause__ = error
@@ -267,7 +288,8 @@ class Journal:
         """The job has a new step, so its attempts count from this one."""
         attempt = self._run.attempt
         self.has_progressed = True
-        # A job whose step names differ in every run makes no progress, and must run out of attempts.
+        # The attempts are reset only if this run has reached the last step of the earlier runs. A job whose step names differ
+        # in every run never does, and must run out of attempts.
         if (
             attempt.job.attempt > 1
             and self._unreached is None

@@ -43,14 +43,18 @@ def warn_of_taken(run: Run, journal: Journal, waits: Iterable[str]) -> None:
 
 
 def warn_of_unread(run: Run, journal: Journal, unreceived: str | None) -> None:
-    """Log the unread messages that were posted to the job itself. The store hands over or reports those to its key.
+    """Log the unread messages that were posted to the job itself.
 
-    `unreceived` is a name that the task got from `wait_any`. It may have acted on that message, and so would the next job.
+    Messages that were posted to the job's key are left out, because the store hands them over or reports them.
+
+    `unreceived` is a name that `wait_any` has returned, and whose message the task has not received. The task may have acted on
+    that message, and the key's next job would act on it again.
     """
     store, job = cast(ExtendedStore, run.client.link_store()), run.job
     with suppress(RotaError):  # an outage must not repeat a task that has returned
         unread = store.unread_messages(job.id, MAX_COUNTED)
         names = {envelope_name(link.name) for link in unread}
+        # A message that was posted to a key has an envelope: a second link with the same number `n`.
         keyed = {(name, each.n) for name in names for each in store.links(job.id, MAX_COUNTED, name)}
         if unreceived is not None and any(name == envelope_name(inbox_name(unreceived)) for name, _ in keyed):
             journal.warn(

@@ -1,7 +1,8 @@
 """Guesses whether a per-job resource or a `wrap_jobs` context is a transaction, for apps that have no `@app.transaction`.
 
-A resource that a step opens closes before the step is saved. One that was open before outlasts the step. If the step has used
-that one, it is saved in its transaction, and where that is impossible the job gets a warning.
+A resource that a step opens is closed before the step is saved. A resource that was open before the step outlasts the step. If
+the step has used such a resource, the step is saved in the resource's transaction. Where that is impossible, the job gets a
+warning.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ class ResourceGuess:
             )  # fmt: skip
 
     async def why_commit_is_void(self, *, blocking: bool) -> BaseException | None:
-        """Return an error if the resource would close without one, although its writes are lost."""
+        """Return an error if the resource's writes are lost, although closing the resource would raise nothing."""
         name = self._resource.name
         if self._was_closed():
             return ResourceError(
@@ -80,10 +81,14 @@ class Enclosing:
         self.journal = journal
         self.has_new_step = False
         self.joined: tuple[Openable, str] | None = None
-        """A resource whose transaction has steps, and the last of them. Whatever is saved next must not outlive a rollback."""
+        """A resource whose transaction holds steps, and the last such step.
+
+        Whatever is saved next must not outlive a rollback of that transaction.
+        """
         self._gave_way = False
+        """Whether the run has ended before a wait, so that the `joined` resource can commit."""
         self._at_risk: dict[str, list[str]] = {}
-        """By resource or context, the steps that may have written in it without a sign."""
+        """By resource or context, the steps that may have written in it, although Rota saw no evidence of a write."""
         self._warned: set[Openable] = set()
         task = run.attempt.task
         self._is_wrapped = task.hooks.has_before and any(each.may_roll_back for each in task.hooks.before_hooks(task.name))
@@ -114,7 +119,10 @@ class Enclosing:
                 )  # fmt: skip
 
     def saved_in(self, resource: Openable, step: str, *, is_wanted: bool) -> None:
-        """Note a new step in a resource's transaction. Unless that `is_wanted`, it may have effects elsewhere."""
+        """Note a new step that is saved in a resource's transaction.
+
+        Unless `is_wanted`, warn: the step may have effects outside the transaction, which a rollback would make it repeat.
+        """
         self.joined = resource, step
         if not is_wanted and resource not in self._warned:
             self._warned.add(resource)
@@ -124,7 +132,7 @@ class Enclosing:
             )
 
     def rolled_back(self, *, contexts: bool) -> None:
-        """Note that the resources, or else the `contexts`, have closed with an error."""
+        """Note that the resources have closed with an error. With `contexts`, the `wrap_jobs` contexts have closed instead."""
         for what in [each for each in self._at_risk if (each == _CONTEXT) == contexts]:
             steps = self._at_risk.pop(what)
             names = ", ".join(map(repr, steps[:_MAX_NAMES]))
@@ -153,7 +161,10 @@ class Enclosing:
                 )
 
     def check_committed(self) -> None:
-        """Fail the job if the run has ended for a commit that did not come, because every run would end there. It blocks."""
+        """Fail the job if the run ended to let a resource commit, but the resource did not commit. It blocks.
+
+        Every later run would end at the same place.
+        """
         if self._gave_way and self.joined is not None and self.run.stopped is None:
             resource, step = self.joined
             self.journal.find_committed()
@@ -188,11 +199,12 @@ class StepResources:
         self._before = {each: await _activity(opened.value, self._call) for each, opened in self.own.enclosing().items()}
 
     async def before_save(self, inputs: StepInputs) -> None:
-        """Find the enclosing resources that the step has used, and have it saved in the transaction of one."""
+        """Find the enclosing resources that the step has used, and have the step saved in the transaction of one of them."""
         joined_resource, _step = self._enclosing.joined or (None, None)
         for resource, (value, *_) in self.own.enclosing().items():
             before = self._before.get(resource)
             now = await _activity(value, self._call)
+            # `Activity.NONE` means that no transaction is open. `None` means that the resource's state is unknown.
             if now is Activity.NONE:
                 continue
             is_given = resource in self.own.shared or any(each is value for each in inputs.objects())
@@ -203,15 +215,16 @@ class StepResources:
             elif is_given or now is Activity.WRITTEN:
                 self._maybe_used.append(resource)
             if now is not None and self._followed is None:
-                # While it has the write lock of the store's file, no other connection can save the step.
+                # While the resource holds the write lock of the store's SQLite file, no other connection can save the step.
                 has_lock = now is Activity.OPEN and is_on_sqlite(value)
                 if (is_used or has_lock or resource is joined_resource) and self._scope.follow(value):
                     self._followed = resource
 
     async def after_error(self, inputs: StepInputs) -> tuple[bool, bool]:
-        """Return whether a transaction around the step may have the writes of its failed call, and whether one is open.
+        """Return `must_roll_back` and `is_locked` after a failed call of the step's function.
 
-        Rota's own connection may be unable to write while one is open.
+        `must_roll_back` says that a transaction around the step may hold writes of the failed call. `is_locked` says that a
+        transaction is open around the step, so that Rota's own connection may be unable to write.
         """
         await self.before_save(inputs)
         activities = [await _activity(each.value, self._call) for each in self.own.enclosing().values()]
@@ -221,6 +234,7 @@ class StepResources:
 
     def after_save(self) -> None:
         enclosing, step = self._enclosing, self._call.step
+        # `safe` is the resource whose transaction holds the step itself, so that its writes need no warning.
         safe = None if self._scope.is_elsewhere else self._followed
         if safe is not None and step in enclosing.journal.joined:
             enclosing.saved_in(safe, step, is_wanted=safe in self._used or self._scope.in_block)
@@ -230,7 +244,10 @@ class StepResources:
 
 
 def _is_in_transaction(value: object) -> bool:
-    """Does no I/O. An enqueue and a step join Django's transaction by themselves."""
+    """Return whether the value is a connection with an open transaction, without any I/O.
+
+    Django's transaction needs no check here, because an enqueue and a step join it by themselves.
+    """
     with suppress(Exception):  # it is no connection, or a closed one
         native = adapter_for(value).native
         # The drivers differ in the name, and in whether it is a method or an attribute.
@@ -242,7 +259,10 @@ def _is_in_transaction(value: object) -> bool:
 
 
 def _watch_for_close(value: object) -> Callable[[], bool]:
-    """If the value is a SQLAlchemy session in a transaction, return a check for whether closing it has discarded that."""
+    """Return a function that tells whether closing a SQLAlchemy session has discarded its current transaction.
+
+    A transaction was discarded if it is gone without a commit or a rollback. For other values, the function returns false.
+    """
     session = session_of(value)
     root = None if session is None else session.get_transaction()
     if session is None or root is None:

@@ -28,9 +28,12 @@ class Losers:
         self._is_cancelled: dict[str, bool] = {}
         """By stored name, whether the task cancelled the last call of a wait while the run went on."""
         self._watched: set[Call] = set()
-        """The waits for messages that are a whole asyncio task. Only code that awaits such a task can get its message."""
+        """The waits for messages that are the only code of their asyncio task.
+
+        Only code that awaits such a task can get the message.
+        """
         self._overtaken: set[Call] = set()
-        """Those of them that were being awaited when another call ended."""
+        """The watched waits that were being awaited when another call ended, and so may have lost a race."""
 
     async def make_way(self, step: str, *, blocking: bool) -> None:
         """Return when no earlier wait of this step is in progress. A cancelled one ends in the next turn of its loop."""
@@ -66,7 +69,10 @@ class Losers:
             self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
 
     def mark_cancelled(self) -> None:
-        """If the run has been suspended, queue which waits the job has given up or taken up again. Replays do not read that."""
+        """If the run is suspended, queue a mark for each wait that the task has cancelled or called again.
+
+        Replays do not read these marks. They let a store leave cancelled waits out of a listing.
+        """
         with self._run.lock:
             saved = self._journal.saved
             if not isinstance(self._run.halt, Suspend):
@@ -86,4 +92,5 @@ class Losers:
             )
 
     def _is_forsaken(self, call: Call) -> bool:
+        """Return whether the wait has lost a race, and nothing awaits it any more although the task still runs."""
         return call in self._overtaken and not (self._run.has_ended or blocking.is_awaited(call.flow))

@@ -1,4 +1,8 @@
-"""Lets concurrent steps return one at a time, in the order in which they were saved."""
+"""Lets concurrent steps return one at a time, in the order in which they were saved.
+
+An "event" is a point that a replay must reach, such as the beginning or the end of a step. It is named by a stored name, and it
+has "passed" once the run has reached it. A "flow" is an asyncio task or a thread.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +23,9 @@ from rota.tasks.current_job import is_in_running_job
 _POLL = 1.0
 """Seconds after which a waiter polls again, although nothing has woken it."""
 _REPLAY_PAUSE = 0.025
-"""Seconds that a thread has to act on a saved outcome before the next is returned. There is no way to detect that."""
+"""Seconds that a thread gets to act on a saved outcome before the next is returned. Rota cannot detect that it has acted."""
 _PAUSE = 0.002
-"""The same for a new outcome. Those rarely end together."""
+"""Like `_REPLAY_PAUSE`, for a new outcome. It is shorter because new steps rarely end at the same moment."""
 _HOLD, _HOLD_POLL = 1.0, 0.005
 """Seconds after the last step for which a forsaken waiter is held, and between its polls."""
 _MAX_YIELDS = 100
@@ -32,7 +36,7 @@ class Goal(Enum):
     """What a call waits for."""
 
     TURN = auto()
-    """All the events before its own have passed."""
+    """All the events before the call's own event have passed."""
     REPLAYED = auto()
     """All the saved events have passed."""
     QUIET = auto()
@@ -45,9 +49,9 @@ class Waiter:
     flow: object
     event: str | None = None
     rank: tuple[int, ...] = ()
-    """Of those that wait for `Goal.QUIET`, the lowest goes first."""
+    """Among the waiters for `Goal.QUIET`, the one with the lowest rank goes first."""
     is_forsaken: Callable[[], bool] = lambda: False
-    """Returns whether nothing awaits its outcome. It then lets the others go first, while the task may yet come to it."""
+    """Returns whether nothing awaits the call's outcome. Such a waiter lets others go first while the task may yet await it."""
     wake: Callable[[], object] = lambda: None
     yields: int = 0
     since: float = field(default_factory=monotonic)
@@ -55,7 +59,7 @@ class Waiter:
 
 @dataclass
 class _Recipient:
-    """The asyncio task or thread that got the latest outcome."""
+    """The asyncio task or thread that got the latest outcome. `until` is the end of its time to act on that outcome."""
 
     flow: object
     until: float
@@ -72,8 +76,9 @@ class Order:
         """The events that later ones wait for."""
         self._saved = set(events)
         self._saved_left = 0
+        """How many of the expected events come from earlier runs."""
         self._skipped = {event for event in events if split_name(event)[0] in skipped}
-        """The events that a run has skipped. They are expected again once one of them occurs."""
+        """The events that a run has skipped. If one of them occurs after all, they are all expected again."""
         self._present: set[str] = set()
         """The events whose steps the task has called."""
         self._waiters: dict[Goal, dict[object, Waiter]] = {goal: {} for goal in Goal}
@@ -95,7 +100,7 @@ class Order:
 
     @property
     def is_stalled(self) -> bool:
-        """Whether the next event is of a step that the task has not called."""
+        """Whether the next event belongs to a step that the task has not called, and no step's function is running."""
         return (head := self.head()) is not None and head not in self._present and not self.running
 
     def head(self) -> str | None:
@@ -116,6 +121,7 @@ class Order:
     def arrive(self, flow: object, event: str | None) -> None:
         """Note that an asyncio task or a thread has called a step. If the step has an event, it will wait for its turn."""
         recipient = self._recipient
+        # A recipient that calls its next step has acted on its outcome, so the next outcome need not wait as long.
         if recipient is not None and recipient.flow is flow and recipient.loop is None:
             recipient.until = min(recipient.until, monotonic() + (0 if self._has_acted else _PAUSE))
         if event is not None:
@@ -124,7 +130,10 @@ class Order:
         self.wake()
 
     def append(self, event: str) -> str | None:
-        """Give a new outcome the next turn after the other new ones. Return the saved event that it goes before, if any."""
+        """Give a new outcome a turn after the other new outcomes, but before the saved events that are still expected.
+
+        Returns the first of those saved events, if there is one.
+        """
         saved = ((at, each) for at, each in self._heap if each in self._expected and each in self._saved)
         position, before = min(saved) if self._saved_left else ((math.inf, math.inf), None)
         self._positions[event] = just_before(position, next(self._numbers))
@@ -134,14 +143,14 @@ class Order:
         return before
 
     def passed(self, event: str) -> None:
-        """Note that the run has reached an event that is not ordered, or that its call has ended."""
+        """Remove an event from the order, because its call has ended or because the event needs no turn."""
         if event in self._positions:
             self._restore(event)
             self.withdraw(event)
             del self._positions[event]
 
     def withdraw(self, event: str) -> None:
-        """Let later events proceed without this one. It keeps its position, in case its step is called again."""
+        """Let later events proceed without this event. It keeps its position, in case its step is called again."""
         if event == self.head():
             self.moved_at = monotonic()
         self._present.discard(event)
@@ -161,6 +170,7 @@ class Order:
         return skipped
 
     def add(self, waiter: Waiter) -> None:
+        # A waiter for a turn is keyed by its event, so that `_next` can look it up. Any other waiter is its own key.
         self._waiters[waiter.goal][waiter.event or waiter] = waiter
 
     def remove(self, waiter: Waiter) -> None:
@@ -178,6 +188,7 @@ class Order:
         return pause
 
     def hand_to(self, flow: object, *, replayed: bool) -> None:
+        """Note that this flow gets an outcome now, and needs time to act on it before the next outcome is returned."""
         self._recipient = _Recipient(flow, monotonic() + (_REPLAY_PAUSE if replayed else _PAUSE))
         self._has_acted = not replayed
 
@@ -202,14 +213,16 @@ class Order:
         return waiter.is_forsaken() and (self.running > 0 or monotonic() < max(self.moved_at, waiter.since) + _HOLD)
 
     def _handover(self, waiter: Waiter) -> float | None:
-        """Let the task act on one outcome before it gets the next, so that those who await both see only the first.
+        """Return the seconds to wait until the task has acted on the previous outcome, or `None` if it has.
 
-        On an event loop, it has acted when none of the job's callbacks is ready. A thread gets a pause, which is
-        shorter once it has ended or called its next step.
+        Code that awaits two outcomes must see the first before the second is ready. On an event loop, the task has acted when
+        none of the job's callbacks is ready. A thread gets a fixed pause instead. The pause is shorter once the thread has
+        ended or has called its next step.
         """
         recipient, loop = self._recipient, running_loop()
         if loop is not None:
             waiter.yields += 1
+            # `has_ready_callback` may be unable to tell, which counts as ready. A pause of 0.0 only yields to the loop.
             if has_ready_callback(loop, is_in_running_job) is not False and waiter.yields <= _MAX_YIELDS:
                 return 0.0
             if recipient is not None and recipient.loop is loop:

@@ -13,9 +13,10 @@ from rota.stores.base.steps import JournalStore, has_links
 
 
 class ReadSet:
-    """A failover loses its latest writes, so a run's last write stands for all that came before it.
+    """The run's last write, and the links that the run has read since. Thread-safe.
 
-    The read set is that write and what the run has read since. Thread-safe.
+    A failover loses only the store's latest writes. If the store still has the run's last write, it therefore has everything
+    that came before.
     """
 
     def __init__(self, job: str, store: Callable[[], JournalStore]) -> None:
@@ -26,15 +27,17 @@ class ReadSet:
         self._unanswered: set[Link | None] = set()
         """The writes that may have been stored although they raised."""
         self._joined: set[Link] = set()
-        """The steps that were written in the task's transactions. Only the task knows whether those have committed."""
+        """The steps that were written in the task's transactions. Only the task knows whether a transaction has committed."""
         self._server: int | None = None
+        """The last result of `server_start`, which changes when another server takes over."""
         self.is_lost = False
-        """Whether the store was found to lack a part of it."""
+        """Whether the store was found to lack a part of the read set."""
 
     def __bool__(self) -> bool:
         return bool(self._known or self._joined)
 
     def step(self, name: str) -> Link:
+        """Return the link that stands for the journal entry with this stored name. Its value is left out."""
         return Link(self._job, name, 0, outcome=State.SUCCEEDED)
 
     def links(self) -> list[Link]:
@@ -52,7 +55,7 @@ class ReadSet:
         return bool(self._joined)
 
     def advance(self, known: Iterable[Link], last: Link) -> None:
-        """Note a write that has found these links, in a transaction that has committed."""
+        """Note a committed write that found the `known` links in the store. Its link `last` replaces them in the read set."""
         with self._lock:
             self._known.difference_update(known)
             self._known.add(last)
@@ -68,7 +71,11 @@ class ReadSet:
             self._joined.add(self.step(name))
 
     def write(self, last: Link | None, append: Callable[[JournalStore, list[Link]], Appended]) -> bool:
-        """Make a write, and return whether the store has taken it. `last` is its last link, if it is sure to add that."""
+        """Make a write, and return whether the store has accepted it.
+
+        `append` makes the write, given the links that the store must still have. `last` is the last link that the write adds,
+        or `None` if the write is not sure to add one.
+        """
         if not self._keeps_joined():
             return False
         if last is not None:
@@ -82,7 +89,9 @@ class ReadSet:
             self._unanswered.discard(last)
             self.is_lost |= result is Appended.DIVERGED
             if result is Appended.SAVED and last is not None:
-                if not is_repeat:  # otherwise it may be older than what the run has read meanwhile
+                # A repeated write may have been stored by its first try, before the links that the run has read since. Those
+                # links must then stay in the read set.
+                if not is_repeat:
                     self._known.difference_update(known)
                 self._known.add(last)
         return result is Appended.SAVED
@@ -95,9 +104,10 @@ class ReadSet:
         return not self.is_lost
 
     def _keeps_joined(self, *, joining: bool = False) -> bool:
-        """Return false if the store has lost steps that were written in the task's transactions, or other known links.
+        """Return false if the store has lost steps that were written in the task's transactions, or `is_lost` is already set.
 
-        A missing step was rolled back, or is not committed yet, unless another server has taken over since.
+        A missing step normally means that its transaction has rolled back or is still open. It counts as lost only if another
+        server has taken over since the last check.
         """
         if not (joining or self._joined):
             return not self.is_lost

@@ -24,7 +24,7 @@ _POLL = 0.001
 
 
 class Rehearsal:
-    """Each branch is held at its first call that has no saved outcome. The run is suspended once all saved ones are checked."""
+    """Holds each branch at its first call that has no saved outcome, and suspends the run once all saved steps are checked."""
 
     def __init__(self, run: Run, journal: Journal, replay: Replay, errors: Errors) -> None:
         self._run = run
@@ -42,12 +42,12 @@ class Rehearsal:
 
     @property
     def has_saved_steps(self) -> bool:
-        """Whether there is any saved step to replay. Without that, the task function would begin its real work."""
+        """Whether there is any saved step to replay. Without a saved step, the task function would begin its real work."""
         return not self._replay.has_passed([TOP])
 
     @property
     def unfinished_outer(self) -> str | None:
-        """A step with saved steps inside, which only a call of its function would reach."""
+        """An unfinished step that has saved steps inside, if any. Only calling its function would reach those inner steps."""
         state = self._journal.replay_state
         for scope, events in state.events.items():
             step, _tag = split_name(scope)
@@ -64,12 +64,13 @@ class Rehearsal:
         self._run.stop()
 
     def note_type(self, step: str, message: str | None, kind: object) -> None:
-        """Note the type for which the task waits, so that the signals and messages that it has not read can be checked."""
+        """Note the type for which the task waits, so that unread signals and messages can be checked against that type."""
         asked = self.unread.signals[step] = kind, wait_name(step, self._errors.tries[step])
         if message is not None:
             self.unread.messages[message] = asked
 
     async def hold_new_step(self, call: Call) -> NoReturn:
+        """Block a step that has no saved outcome, without calling its function, and then end the rehearsal."""
         if call.event is not None:
             self._replay.leave(call)
         if not self._replay.has_passed([TOP]):
@@ -77,7 +78,7 @@ class Rehearsal:
         await self._hold(call, f"began the new step {call.step!r}")
 
     async def look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Check a wait against what is saved. Return its outcome only if an earlier run has got that."""
+        """Check a wait against what is saved. Return its outcome only if an earlier run got the outcome, or else end there."""
         if stored in self._journal.saved:
             went_on = self._went_on_after(stored)
             try:
@@ -103,9 +104,10 @@ class Rehearsal:
         return self._journal.went_on_after(stored)
 
     async def _hold(self, call: Call, what: str) -> NoReturn:
-        """Block a branch until the others have reached their saved steps."""
+        """Block a branch until the other branches have reached their saved steps, and then raise to end the rehearsal."""
         self._checking.discard(call)
         await self._replay.before_end(call, what)
+        # A call that blocks the event loop cannot wait, because the other branches could not go on.
         if not (call.blocking and running_loop() is not None):
             await self._run.pause_while(call, lambda _wake: _POLL if self._checking and self._run.halt is None else None)
         self._suspend_if_complete()

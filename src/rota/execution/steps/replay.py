@@ -1,4 +1,9 @@
-"""Makes replays deterministic: records the order of concurrent steps, repeats it, and detects deviations."""
+"""Makes replays deterministic: records the order of concurrent steps, repeats it, and detects deviations.
+
+The order consists of events, such as the beginning (`began`) and the end (`ended`) of a try of a step. A `Mark` is a journal
+entry that records facts about the order. A mark with the step name "" describes the whole run. `rota.rules.steps.replay`
+defines events and marks.
+"""
 
 from __future__ import annotations
 
@@ -23,26 +28,36 @@ _LOADING_POLL = 0.001
 
 
 class Replay:
-    """Nothing waits or is marked until a step is called from another asyncio task or thread than the task function's."""
+    """Orders the steps of a run.
+
+    No call waits for its turn, and no order is recorded, until a step is called from an asyncio task or thread other than that
+    of the task function.
+    """
 
     def __init__(self, run: Run, journal: Journal, *, strict: bool) -> None:
         self._run = run
         self._journal = journal
         self._strict = strict
         self._orders: dict[str, Order] = {}
+        """By scope. The steps inside one step have an order of their own."""
         self.loading: set[Call] = set()
         """The calls that wait for the saved steps to be read."""
         self._saw_other_flow = False
         self._began: dict[str, str | None] = {}
-        """The `began` events that no mark holds yet."""
+        """The `began` events that no mark holds yet, each with the event that was next when its step was called."""
         self._began_at = 0.0
+        """How many seconds the run had lasted when the latest step was called."""
         self._retried_at: Position = (-1,)
-        """Where the errors of the steps that this run has reached were discarded. New steps may overtake earlier events."""
+        """The latest position at which an error was forgotten, among the steps that this run has called again.
+
+        A new step may overtake the events before this position. `(-1,)` comes before every position.
+        """
         self._shortened_timeout: float | None = None
         self._warned = False
 
     @property
     def is_concurrent(self) -> bool:
+        """Whether steps have been called concurrently, in this run or in an earlier run, which then saved `seconds`."""
         return self._saw_other_flow or self._journal.replay_state.seconds is not None
 
     @property
@@ -67,10 +82,12 @@ class Replay:
             self._saw_other_flow |= call.flow is not self._run.attempt.thread_or_task
             order = self._order(call.scope)
             self._began_at = self._run.seconds
+            # Record which step a new inner step is called from.
             if call.outer is not None and replay_state.inside.get(call.ended) != call.scope and stored is None:
                 replay_state.inside[call.ended] = call.scope
                 self._journal.mark("", Mark(inside={call.ended: call.scope}))
             has_error = call.ended in replay_state.errors
+            # A call takes the turn of its try's saved end. Without such an event, a step takes the turn of its saved value.
             if order.has(call.ended):
                 call.event = call.ended
                 if not (has_error or call.waits):
@@ -78,6 +95,7 @@ class Replay:
             elif stored is not None and order.has(stored) and not (call.waits or has_error):
                 call.event = stored
             order.arrive(call.flow, call.event)
+            # The beginning of a step or of a wait needs no turn, and passes as soon as the task makes the call.
             if order.has(beginning := began(call.step, call.tries)):
                 call.was_begun = True
                 order.passed(beginning)
@@ -90,18 +108,25 @@ class Replay:
                 self.leave(call)  # an earlier release saved it later than it was raised
 
     async def before_new(self, call: Call) -> None:
-        """Let a step begin that has no saved outcome: after all that have one, as in the run that saved them."""
-        if call.event is not None:  # it failed, and takes the position of that try
+        """Wait until a step without a saved outcome may begin.
+
+        Normally it begins after all the steps that have a saved outcome, as it did in the run that saved them.
+        """
+        # The step failed in an earlier run, and this call takes the position of the failed try.
+        if call.event is not None:
             return
         with self._run.lock:
             order = self._order(call.scope)
-            # It may hold a thread or a semaphore that the saved steps need, and that the failed try gave back at this point.
+            # A step that follows a retried step may begin early. Its branch may hold a thread or a semaphore that the saved
+            # steps need. In the earlier run, the branch released that when the try failed.
             follows_retry = order.is_before(order.head(), self._retried_at)
         was_overtaken = began(call.step, call.tries) in self._journal.replay_state.overtaken
         if not follows_retry or was_overtaken or call.flow is self._run.attempt.thread_or_task:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
             return
-        with self._run.lock:  # it may instead be the loser of a race, which would now win
+        # The step begins early. It could be the loser of a race, which would now win, so a skipped step fails the job from here
+        # on.
+        with self._run.lock:
             if not self._journal.replay_state.strict:
                 self._journal.replay_state.strict = True
                 self._journal.mark("", Mark(strict=True))
@@ -127,12 +152,12 @@ class Replay:
                 order.moved_at = monotonic()
 
     def look(self, call: Call) -> None:
-        """Note that a wait is checking whether it has finished. `quiet` or `leave` ends that."""
+        """Note that a wait is checking whether it has finished. The check lasts until `quiet` or `leave` is called."""
         with self._run.lock:
             self._order(call.scope).looking.add(call)
 
     def is_superseded(self, call: Call) -> bool:
-        """Return whether an earlier run cancelled this call of a wait, and called that again."""
+        """Return whether an earlier run cancelled this call of a wait, and then called the wait again."""
         return call.cancellations < self._journal.replay_state.renewals.get(call.stored, Renewal()).cancellations
 
     def keep_order(self, call: Call, stored: str) -> None:
@@ -156,7 +181,8 @@ class Replay:
     def add(self, call: Call, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
         """Queue the value of a step, or the beginning of a wait."""
         with self._run.lock:
-            if name in self._journal.saved:  # in one block, which saves its steps at its end
+            # The name was used twice in one block, which saves its steps only at its end.
+            if name in self._journal.saved:
                 self._run.fail_for_repeat(call.step)
             if self.is_concurrent:
                 self._mark_run(call)
@@ -200,7 +226,7 @@ class Replay:
             return call.event in (None, self._order(call.scope).head())
 
     def leave(self, call: Call, *, may_return: bool = False) -> None:
-        """Give up a call's turn. With `may_return`, the next call of its step gets that."""
+        """Give up a call's turn. With `may_return`, the turn is kept for the next call of the same step."""
         with self._run.lock:
             order = self._orders.get(call.scope)
             if order is not None and call in order.looking:
@@ -252,7 +278,11 @@ class Replay:
         return self._orders[scope]
 
     def _place(self, call: Call, name: str) -> None:
-        """Give a new value its turn. Its link records that, unless saved steps come after it."""
+        """Give a new value its turn.
+
+        The position of the value's own entry in the journal records the turn. If saved steps are still to come, that position
+        would be too late, so a mark records the turn.
+        """
         if self._order(call.scope).is_replayed:
             self._order(call.scope).append(name)
             call.event = name
@@ -261,9 +291,10 @@ class Replay:
             self.ended(call)
 
     def _mark_run(self, call: Call | None) -> None:
-        """Queue the steps that have begun before this call ends, so that a replay holds its outcome until they have."""
+        """Queue a mark with the steps that have begun so far. A replay holds this call's outcome until they have begun."""
         replay_state = self._journal.replay_state
         own = None if call is None else began(call.step, call.tries)
+        # The call's own beginning is recorded only if it came before another event that was still to pass.
         others = {event: before for event, before in self._began.items() if event != own or before}
         self._began = {}
         seconds = replay_state.seconds
@@ -290,7 +321,9 @@ class Replay:
             if goal is not Goal.REPLAYED and call in order.looking:
                 order.looking.remove(call)
                 order.wake()
-            if goal is not Goal.REPLAYED and self.loading:  # the task could cancel such a call before the replay has seen it
+            # Hold outcomes back while calls wait for the saved steps to be read. The task could otherwise cancel such a call
+            # before the replay has seen it.
+            if goal is not Goal.REPLAYED and self.loading:
                 return _LOADING_POLL
             return self._pause(order, waiter, call, what)
 
@@ -301,9 +334,10 @@ class Replay:
                 order.remove(waiter)
 
     def _rank(self, call: Call) -> tuple[int, int]:
-        """Return when a wait was over. A gather has no time of its own, but made the job due unless something else did.
+        """Return a wait's rank in a race: the time at which it was over, and a number that breaks ties.
 
-        The second number breaks ties: a deadline goes first, then a signal or message, then a gather.
+        A gather has no time of its own. It gets the time at which the job became due, because the gather made the job due
+        unless something else did. In a tie, a deadline goes first, then a signal or message, then a gather.
         """
         if call.over_at is not None:
             return call.over_at, 0

@@ -87,29 +87,35 @@ class StepAttempt(Owner, Protocol):
 
 @dataclass(eq=False)
 class Call:
-    """One call of a step, a sleep, a gather or a `receive`."""
+    """One call of a step, a sleep, a gather or a `receive`.
+
+    A "try" is one call of a step by the task, which may catch an error and call the step again. An "attempt" is one of the
+    step's own retries within a try.
+    """
 
     step: str
     outer: Call | None
     """The step whose function makes this call."""
     blocking: bool
+    """Whether the task has called the sync form of the method."""
     waits: bool = False
+    """Whether the call is a wait, such as a sleep, a gather or a `receive`."""
     flow: object = field(default_factory=current_thread_or_task)
-    """The asyncio task or thread that makes it."""
+    """The asyncio task or thread that makes the call."""
     tries: int = 0
     """How many errors the step has raised before."""
     number: int = 0
     """How often this run has called the step's function, counting this call."""
     event: str | None = None
-    """Its place in the replay order."""
+    """The event whose turn the call takes in the replay order."""
     before: str | None = None
-    """The event that was next when it was made."""
+    """The event that was next in the replay order when the call was made."""
     has_arrived: bool = False
     """Whether `tries` and `event` are known."""
     is_locked: bool = False
     """Whether the task's transaction keeps the store's own connection from writing."""
     is_placed: bool = False
-    """Whether it got its place in this run."""
+    """Whether the call got its place in the order in this run, and not from an earlier run."""
     was_begun: bool = False
     """Whether this try's function has been called, in this run or an earlier one."""
     halted: bool = False
@@ -121,7 +127,7 @@ class Call:
     over_at: Micros | None = None
     """For a sleep or a timeout that is over, its deadline."""
     arrival: Micros | None = None
-    """For a wait whose signal or message has come, when that did."""
+    """For a wait whose signal or message has come, the time of that arrival."""
     stored: str = ""
     """For a wait, the stored name of its beginning."""
     cancellations: int = 0
@@ -129,7 +135,7 @@ class Call:
     may_settle: bool = True
     """Whether the wait may store its outcome. In a race, only the winner does."""
     has_message: bool = False
-    """Whether the wait has found an unread message that fits its type, and so returns that once it has won."""
+    """Whether the wait has found an unread message that fits its type, and will return the message once it wins its race."""
     suspends: bool = False
     """Whether the wait suspends the job although a branch is busy outside steps."""
     needs_new_run: bool = False
@@ -137,14 +143,15 @@ class Call:
     is_forsaken: Callable[[], bool] = lambda: False
     """Returns whether the wait has lost a race, and nothing awaits the message that it would take."""
     arguments: StepArguments | None = None
-    """Those for a step's function, with their digest from before that could change them."""
+    """The arguments of a step's function, with their digest from before the function could change them."""
     has_attempts: bool = False
     """Whether the step has retries or a timeout of its own."""
     attempt: int | None = None
-    """For such a step, the number of its running attempt."""
+    """If `has_attempts`, the number of the running attempt."""
     failed_attempts: int = 0
-    """For such a step, how many attempts it has had, once the last has failed."""
+    """If `has_attempts`, how many attempts the step has had. It is 0 until the last attempt has failed."""
     inner_tries: dict[str, int] = field(default_factory=dict)
+    """By step, how many errors the steps inside this call have raised."""
     unsuccessful: Sequence[Link] = ()
     """For a gather that raises, the links to the jobs that have not succeeded."""
 
@@ -179,11 +186,14 @@ class Rehearsed(NamedTuple):
     saved: Mapping[str, str]
     """The job's entries by stored name, read at one moment, because a worker may be adding more."""
     warnings: list[str]
-    """Collects those that a real run would record."""
+    """Collects the warnings that a real run would record."""
 
 
 _replayed_for: deque[tuple[str, str, str]] = deque(maxlen=1_000)
-"""The jobs that this process has replayed for a new class, each with its module and name. A second time would not help."""
+"""The job id, module and class name of each replay that this process has made for a new error class.
+
+A second replay for the same class would not help.
+"""
 
 
 def end_of_rehearsal() -> Suspend:
@@ -217,7 +227,7 @@ class Run:
         self.watched: list[Watched] = []
         """The classes of replayed errors that an `except` clause may yet create."""
         self.wants_replay = False
-        """Whether this process must run the task again: one of those classes has appeared, or an eager job retries a step."""
+        """Whether this process must run the task again: a `watched` class has appeared, or an eager job retries a step."""
         self.codecs: dict[object, Signature] = {}
         """By step function. Reading its annotation costs more than replaying the step."""
         self._began = monotonic()
@@ -240,9 +250,10 @@ class Run:
 
     @property
     def deadline(self) -> float | None:
-        """When the attempt times out, from `monotonic`. Only a worker's dispatcher keeps that in the attempt."""
+        """When the attempt times out, from `monotonic`. Only a worker's dispatcher sets `attempt.deadline`."""
         attempt = self.attempt
         if attempt.deadline is None and attempt.started is not None and attempt.timeout is not None:
+            # `started` is in nanoseconds.
             return attempt.started / 1e9 + attempt.timeout / SECOND
         return attempt.deadline
 
@@ -264,7 +275,10 @@ class Run:
             return self.is_patient(since) and self.activity.may_call()
 
     def now(self) -> Micros:
-        """The job was due, so the store's clock has passed that time even if this machine's has not."""
+        """Return the current time, but never a time before the job was due.
+
+        The store's clock has passed the due time, even if this machine's clock has not.
+        """
         return max(self.client.app.now() or machine_now(), self.job.due)
 
     async def io(self, call: Call | None, work: Callable[[], T]) -> T:
@@ -272,7 +286,10 @@ class Run:
         return work() if call is not None and call.blocking else await self._thread.run(work)
 
     async def pause_while(self, call: Call, pause: Callable[[Callable[[], object]], float | None]) -> None:
-        """Sleep for the seconds that `pause` returns, until that is `None`. It runs under the lock, and gets a waker."""
+        """Call `pause` repeatedly and sleep for the seconds that it returns, until it returns `None`.
+
+        `pause` runs under the run's lock. Its argument is a function that ends the next sleep early.
+        """
         woken = threading.Event()
         with self.activity.pausing(call.flow):
             while True:
@@ -306,7 +323,7 @@ class Run:
         return cast(SignalStore, self.reader())
 
     def persist(self, write: Callable[[], bool]) -> None:
-        """Repeat a write until the store takes it. `write` returns false if the store refuses it."""
+        """Repeat a write until the store accepts it, or end the run. `write` returns false if the store refuses it."""
         began = locked_since = monotonic()
         wait = 0.05
         while True:
@@ -318,6 +335,7 @@ class Run:
             except StoreError as error:
                 if self.attempt.interrupted:
                     self.stop(error)
+                # The shorter limits apply only while the store can be read. During an outage, only `_OUTAGE_SECONDS` applies.
                 if not self._is_readable():
                     locked_since = monotonic()
                 patience = _REJECTED_SECONDS
@@ -343,9 +361,10 @@ class Run:
             self.lose()
 
     def check_claim(self) -> None:
-        """Call it after a read. End the run if a later claim may have replaced what it read, as by continuing the job as new.
+        """End the run if a later claim of the job may have replaced what the run has just read. Call this after a read.
 
-        It asks the store only if the worker cannot vouch for the claim.
+        For example, the later claim may have continued the job as new. The store is asked only if the worker cannot vouch for
+        its own claim.
         """
         attempt = self.attempt
         if not attempt.may_be_overtaken:
@@ -356,9 +375,10 @@ class Run:
             self.lose()
 
     def notice_new_classes(self) -> None:
-        """Make the run end for a replay, if the class of an error that it has replayed exists only now.
+        """End the run for a replay, if the class of a replayed error has come into existence since the error was raised.
 
-        Such a class is created by the `except` clause that names it, which the stand-in for it has then passed.
+        Some classes are created only when an `except` clause names them. The replay raised a stand-in for the missing class, so
+        that clause has failed to catch the error.
         """
         if (new := next((each for each in self.watched if each.has_appeared()), None)) is None:
             return
@@ -390,6 +410,7 @@ class Run:
             self.fail(halt.error or RuntimeError(halt))
         if watched:
             self.watched += [each for each in watched if each not in self.watched]
+            # Have the write guard check for new classes before a write, unless another guard is set.
             refusal.set(refusal.get() or self._check_write)
         return error
 
@@ -420,7 +441,7 @@ class Run:
         self.stop()
 
     def diverge(self) -> NoReturn:
-        """End the run, because the stored steps are not those that it knows. The next run goes on from the stored ones."""
+        """End the run, because the stored steps differ from those that it knows. The next run goes on from the stored steps."""
         self.attempt.diverge()
         self.stop()
 

@@ -59,7 +59,8 @@ _ENDED_EARLY = "its gather ended before it had finished"
 class Steps:
     """The steps of a running job. Any thread of the task may use it. Implements `rota.tasks.steps.methods.StepRunner`.
 
-    The blocking methods share the coroutines of the async ones, which never yield for a blocking call.
+    The blocking methods run the same coroutines as the async methods, through `run_to_end`. Those coroutines never yield when
+    the call is blocking. A `Call` with the step name "" stands for Rota's own work at the end of the task function.
     """
 
     def __init__(self, attempt: StepAttempt, rehearsed: Rehearsed | None = None) -> None:
@@ -76,6 +77,7 @@ class Steps:
         self._continuations = Continuations(run, self._journal)
         self.enclosing = Enclosing(run, self._journal)
         self._used: set[str] = set()
+        """The step names that are taken in this run. Using one again fails the job."""
         self._replayed_in_block: set[str] = set()
         """The steps that were replayed in a transaction, which the task may repeat after an error."""
         self._losers = Losers(run, self._journal)
@@ -140,6 +142,7 @@ class Steps:
     ) -> Any:
         codec = result_codec(self._run, name, function)
         scope = self._run.client.step_scope(connection, is_async=True)
+        # Without options there is no timeout, so the kind of function does not matter.
         is_async = options is None or inspect.iscoroutinefunction(function)
         with self._using(name, blocking=False) as call, self._cancellable(call):
             inputs = StepInputs(function, args, kwargs)
@@ -227,18 +230,20 @@ class Steps:
             return self._waits.wait_any(call, self._sources(names), list(names), timeout)
 
         while True:
+            # An inherited timeout belongs to a cancelled call, so wait again. Any other outcome leaves the loop.
             with suppress(InheritedTimeout):
                 name = await self._wait(step, wait_name(step, self.errors.tries[step]), look, suspend, blocking=blocking)
                 self._choices[label] += 1
                 return name
 
     def _sources(self, names: Sequence[str]) -> dict[str, str]:
-        """Return these names by each stored name under which `receive` or `receive_next` would find its value."""
+        """Map each stored name under which `receive` or `receive_next` would find a value to the name that the task gave."""
         sources: dict[str, str] = {}
         tries = self.errors.tries
         for name in names:
             step = self._continuations.next_step(name)
             sources |= {wait_name(step, tries[step]): name, inbox_name(name): name}
+            # A signal counts only until the task has received it, here or inside a step that has returned.
             if name not in self._continuations.signals and not self._waits.returned_around(name, tries[name]):
                 sources[wait_name(name, tries[name])] = name
         return sources
@@ -254,11 +259,13 @@ class Steps:
         self, name: str, message: str | None, kind: object, timeout: Timeout, suspend: bool, *, blocking: bool
     ) -> Any:
         look = partial(self._waits.receive, kind=kind, timeout=timeout, message=message)
-        first = name if message is None else message_step(message, 1)  # gets the signal if the job continues as new first
+        # `first` is the step that gets the value if the job continues as new before this wait has returned.
+        first = name if message is None else message_step(message, 1)
         if self.rehearsal is not None:
             self.rehearsal.note_type(name, message, kind)
         while True:
             tries = self.errors.tries[check_name("step", name)]
+            # An inherited timeout belongs to a cancelled call, so wait again. Any other outcome leaves the loop.
             with suppress(InheritedTimeout), self._continuations.receiving(name, tries, first):
                 return await self._wait(name, wait_name(name, tries), look, suspend, blocking=blocking)
 
@@ -355,11 +362,13 @@ class Steps:
             self._run.check_appended((yield from close_steps(*self._run.claim, self._known, entries)))
 
     async def finish(self, error: BaseException | None, *, blocking: bool) -> Continuation | None:
-        """Write what is left when the task function has returned or raised. A failure is kept in `halt`.
+        """Write what is left when the task function has returned or raised. A failure of this work is kept in `halt`.
 
-        Returns the continuation if the task has asked for one. It counts only if there is neither an error nor a failure.
+        Returns the continuation if the task has asked for one. The continuation applies only if there is neither an `error` nor
+        such a failure.
         """
         run, call = self._run, Call("", None, blocking)
+        # `finishing`, below, means that the job's success may already be in the task's transaction.
         stream_numbers: tuple[tuple[str, int], ...] = ()
         stream_mark: str | None = None
         run.has_ended = True
@@ -425,7 +434,10 @@ class Steps:
                 self._journal.find_committed()
 
     def _check_end(self) -> None:
-        """Check that the outcome depends on no lost step. After an outage, the worker checks again before it writes that."""
+        """Check that the job's outcome depends on no lost step.
+
+        If an outage prevents the check, the worker checks again before it writes the outcome.
+        """
         if self.rehearsal is not None:
             return
         run = self._run
@@ -442,7 +454,8 @@ class Steps:
         self._has_returned = True
         warn_of_open_steps(self._journal, self._branches.in_progress())
         if not call.blocking and self._journal.is_loaded:
-            await sleep(0)  # a branch that was only just created comes to its step, which is refused with a warning
+            # Yield once, so that a newly created branch reaches its step, which is then refused with a warning.
+            await sleep(0)
         if self._continuations.args is None and (self._has_waited or run.job.key is not None):
             await run.io(call, partial(warn_of_unread, run, self._journal, self._waits.unreceived))
             if waits := self._continuations.unreturned():
@@ -451,7 +464,8 @@ class Steps:
     async def _check_return(self, call: Call) -> None:
         """Report the saved steps that the task has skipped before it returned."""
         if not self._journal.is_loaded and self._run.job.claim > 1:  # the task may have skipped all its steps
-            with suppress(Suspend, RotaError):  # an outage must not repeat a task that has none
+            # An outage must not repeat a task that has no steps.
+            with suppress(Suspend, RotaError):
                 await self._run.io(call, lambda: self._journal.load(patient=False))
         await self._replay.before_end(call, "returned")
         self._replay_if_asked()
@@ -469,6 +483,7 @@ class Steps:
                 await run.io(call, journal.load)
             finally:
                 self._replay.loading.remove(call)
+        # Postponed steps may have committed by now. That matters if this call repeats one, or to reset the job's attempts.
         if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
@@ -485,7 +500,10 @@ class Steps:
         return error
 
     async def _begin_step(self, call: Call, scope: StepScope) -> StoredError | tuple[str, str] | None:
-        """Return a step's saved error or value when it is its turn, or `None` when its function may be called."""
+        """Return a step's saved outcome when it is the step's turn, or `None` when its function may be called.
+
+        The outcome is an error, or else the stored name and the JSON of a value.
+        """
         locked = scope.locks_store() if call.blocking else await scope.alocks_store()
         error = await self._arrive(call, lambda: self._name_of_saved_value(call.step), locked=locked)
         if error is not None and error.error.cancelled:
@@ -509,7 +527,7 @@ class Steps:
         return stored
 
     async def _begin_new_step(self, call: Call, scope: StepScope, *, locked: bool) -> None:
-        """Return when the function of a step that has no saved outcome may be called."""
+        """Wait until the function of a step that has no saved outcome may be called."""
         self._run.check_classes()
         self._check_may_begin(call)
         await self._replay.before_new(call)
@@ -528,7 +546,7 @@ class Steps:
     async def _begin_attempt(
         self, call: Call, scope: StepScope, attempts: StepAttempts
     ) -> tuple[StepTransaction, StepResources]:
-        """Return the scope and the resources for the next call of a step's function, when that is due."""
+        """Wait until the next call of a step's function is due, and return the transaction and the resources for that call."""
         if await attempts.wait():
             self._check_may_begin(call)
         self._numbers[call.step] += 1
@@ -569,7 +587,10 @@ class Steps:
         await self._branches.park(call, suspend)
 
     async def _saved_turn(self, call: Call) -> None:
-        """Wait for the turn of a saved outcome. The task got it before, so a timeout around the step must not prevent that."""
+        """Wait for the turn of a saved outcome, and ignore cancellations meanwhile unless the run is ending.
+
+        The task got this outcome in an earlier run, so a timeout around the step must not keep the outcome from it now.
+        """
         while True:
             try:
                 return await self._replay.turn(call)
@@ -578,7 +599,10 @@ class Steps:
                     raise
 
     async def _await_cancellation(self, call: Call, seconds: float = 0.0) -> None:
-        """Replay a call that the task cancelled: wait until it does so again. Return if that does not come."""
+        """Replay a call that the task cancelled in an earlier run, by waiting until the task cancels it again.
+
+        Returns if no cancellation comes in time. `seconds` is added to the usual timeout.
+        """
         left = self._replay.timeout + seconds
         since = monotonic()
         with self._run.activity.pausing(call.flow):
@@ -635,7 +659,8 @@ class Steps:
             is_for_signal = stored != name  # a sleep or a gather is stored under the step's own name
             in_other_asyncio_task = not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
             races = is_for_signal and in_other_asyncio_task
-            saved_turn = replay.turn if races else self._saved_turn  # the loser of a race of signals may be received again
+            # A wait in a race stays cancellable, because the task may cancel the loser and receive its signal later.
+            saved_turn = replay.turn if races else self._saved_turn
             error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
             if call.event is not None and replay.is_superseded(call):  # the outcome is that of a later call
                 await self._await_cancellation(call)
@@ -655,6 +680,8 @@ class Steps:
                 self.errors.raised(call, failure, _with_outcomes(failed_try(failure), call))
                 await replay.turn(call)
                 raise
+            # An outcome from an earlier run waits for its saved turn. A new outcome among concurrent steps gets the next turn,
+            # which is saved before the task sees the outcome.
             if call.event is not None and not call.is_placed:
                 await saved_turn(call)
             elif replay.is_concurrent and (races or stored not in self._journal.replay_state.unordered):
@@ -667,7 +694,7 @@ class Steps:
             return value
 
     async def _begin_new_wait(self, call: Call) -> None:
-        """Return when a wait that no earlier run has begun may be saved."""
+        """Block until a wait that no earlier run has begun may be saved."""
         self._run.check_classes()
         await self._replay.before_new(call)
         if call.outer is None:
@@ -675,7 +702,10 @@ class Steps:
         await self.enclosing.before_new_wait(call)
 
     async def _look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Return the outcome of a wait, which stays pending while other branches run."""
+        """Poll a wait with `look` until it has an outcome, and return the outcome.
+
+        Between polls the wait is parked, so that other branches can run. Raises `Suspend` if the job must be suspended.
+        """
         if self.rehearsal is not None:
             return await self.rehearsal.look(call, stored, look)
         while True:
@@ -686,6 +716,7 @@ class Steps:
             except Ready:
                 pass
             except Suspend as error:
+                # A suspension with a cause comes from an outage, and ends the run at once.
                 if error.__cause__ is not None or not self._may_park(call):
                     raise
                 suspend = error
@@ -695,7 +726,8 @@ class Steps:
             if suspend is None:  # the wait is over, and must win its race before it stores its outcome
                 self._branches.note_arrival(call.arrival)
                 await self._branches.win(call)
-                # A step that ended while the message is being taken would win the race, and the task would never get that.
+                # Reserve the next turn before taking the message. Otherwise a step that ended meanwhile would win the race, and
+                # the task would never get the message.
                 while call.has_message and not self._replay.take_next_turn(call):
                     await self._branches.win(call)
                 call.may_settle = True
@@ -705,7 +737,7 @@ class Steps:
             self._replay.look(call)
 
     def _may_park(self, call: Call) -> bool:
-        """A wait that blocks the event loop, or keeps a transaction open, would block the other branches."""
+        """Return whether a wait may be parked. A wait that blocks the event loop or is in a transaction would block others."""
         if call.blocking and running_loop() is not None:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
@@ -737,6 +769,7 @@ class Steps:
             self._has_waited |= waits
         cancelled = False
         try:
+            # A branch that the task has left behind makes this call after the task has ended.
             if self._has_returned or (run.attempt.ended is not None and not run.has_ended and not run.attempt.interrupted):
                 warn_of_open_steps(self._journal, [call])
             yield call
@@ -762,7 +795,10 @@ class Steps:
 
     @contextmanager
     def _calling(self, call: Call) -> Iterator[None]:
-        """Remember the error of a step's function. A function that was stopped or suspended has neither error nor value."""
+        """Make this call the running step, and remember the error of its function.
+
+        If a step inside the function has ended the run, the function's error or value is discarded and the halt is raised.
+        """
         token = running_step.set(call)
         try:
             yield
@@ -776,7 +812,8 @@ class Steps:
         finally:
             with suppress(ValueError):  # the garbage collector closes an abandoned coroutine in another context
                 running_step.reset(token)
-        if self._run.attempt.is_terminated:  # the function has swallowed that, so its value may be incomplete
+        # The function has swallowed the exception that terminates the attempt, so its value may be incomplete.
+        if self._run.attempt.is_terminated:
             self._run.stop()
         if call.halted and (halt := self.halt) is not None:
             raise halt
@@ -799,7 +836,10 @@ class Steps:
             raise
 
     def _free_block(self) -> None:
-        """Free the names of the steps that were replayed in a transaction. A step has raised, so the task may repeat it."""
+        """Free the names of the steps that were replayed in a transaction.
+
+        Called when a step raises, because the task may then repeat the whole transaction.
+        """
         with self._run.lock:
             self._used -= self._replayed_in_block
             self._replayed_in_block = set()

@@ -35,7 +35,7 @@ _IDLE_TIMEOUT = 5.0
 
 
 class _Position(msgspec.Struct, frozen=True):
-    """Where a job's streams stood when it continued as new."""
+    """Where a job's streams stood when it continued as new: their total size, and the last item number of each stream."""
 
     total: int
     numbers: dict[str, int]
@@ -53,18 +53,23 @@ class Streams:
         return self._writer is not None
 
     def open(self) -> StreamWriter:
-        """Read the numbers of the last items."""
+        """Create the writer, which continues after the last stored item of each stream. It blocks."""
         job, client = self._run.job, self._run.client
         store = self._run.signal_store()
         with suspended_if_unavailable():
             last = store.last_items(job.id) if job.claim > 1 else []
+            # The items from before the job last continued as new do not count against the limit.
             limit = MAX_PAYLOADS * client.max_payload + (self._continued_at().total if last else 0)
         with self._run.lock:
             self._writer = self._writer or StreamWriter(job, last, limit, self._write)
             return self._writer
 
     def continuation(self) -> tuple[tuple[tuple[str, int], ...], str | None]:
-        """Return `Continuation.streams` and `mark`. Readers may lag, so items are deleted one continuation later. It blocks."""
+        """Return the values for `Continuation.streams` and `Continuation.mark`. It blocks.
+
+        The first has the item numbers at the previous continuation, and the second has the present position. Readers may lag,
+        so items are deleted one continuation later.
+        """
         self.flush()
         with suspended_if_unavailable():
             if not (last := self._run.signal_store().last_items(self._run.job.id)):
@@ -79,6 +84,7 @@ class Streams:
 
     def _write(self, items: Sequence[Link]) -> bool:
         run = self._run
+        # `False` is the argument `durable`.
         return run.read_set.write(items[-1], lambda store, known: store.append_links(*run.claim, known, items, False))
 
     def emit(self, name: str, value: object, call: Call | None) -> None:
@@ -104,7 +110,10 @@ class Streams:
             self._run.persist(self._writer.flush)
 
     async def flush_if_shielded(self, *, blocking: bool) -> None:
-        """Leave no item to a transaction that would conflict with the writer's thread over it."""
+        """Write the buffered items now if a shielded transaction is open.
+
+        If the transaction wrote the items, it would conflict with the writer's thread, which writes the same items.
+        """
         if self.unwritten() and self._run.attempt.shield.holders:
             await call_blocking(self.flush, in_place=blocking)
 
@@ -191,7 +200,7 @@ class StreamWriter:
             time.sleep(max(0.0, next_at - monotonic()))
 
     def _is_needed(self) -> bool:
-        """Wait for an item. If this returns false, the next one starts another thread."""
+        """Wait for an item, and return whether the thread goes on. If the thread ends, the next item starts another thread."""
         with self._changed:
             self._changed.wait_for(lambda: self._buffer or self._closed, _IDLE_TIMEOUT)
             self._has_thread = bool(self._buffer) and not (self._closed or self.refused)

@@ -67,7 +67,8 @@ class StepTransaction:
     async def survives(self, error: Exception) -> bool:
         """Return whether the step is saved in spite of this error. End the run if that is unknown.
 
-        A task that caught the error of a step that has committed would take the wrong branch.
+        The error of a step that has committed must not reach the task. If the task caught it, the task would take the wrong
+        branch.
         """
         if not self._is_written:
             return False
@@ -88,11 +89,15 @@ class StepTransaction:
                 f"the step {step!r} opens a transaction of its own, so it cannot be part of the block or transaction around "
                 "it: call it with step(), outside app.together(), app.within() and atomic()"
             )
-        self._known = self._run.read_set.known()  # before the transaction, whose snapshot lacks what is saved later
+        # Copy the read set before the transaction begins, because the transaction's snapshot lacks what is saved later.
+        self._known = self._run.read_set.known()
 
 
 def check_outside_transaction(run: Run, scope: ResourceScope | None, step: str) -> None:
-    """Fail the job if a step or wait would depend on writes that a replay repeats, and a later error rolls back."""
+    """Fail the job if a step or wait begins inside an open `@app.transaction`.
+
+    The step would depend on the transaction's writes. A replay repeats those writes, and a later error rolls them back.
+    """
     if scope is not None and (name := scope.transaction_around()) is not None:
         run.abandon(
             f"{step!r} cannot begin while the transaction {name} is open, because each step has a transaction of its own: "

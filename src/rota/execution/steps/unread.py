@@ -17,6 +17,7 @@ _PAGE = 200
 
 def sent_to(store: WorkflowStore, job: str) -> list[Link]:
     """Return a job's signals, its unread messages, and the messages that its waits have taken."""
+    # Link 0 of a wait is its beginning. What was sent to the job has a number `n` above 0.
     return [link for link in _links(store, job) if _is_sent(link) and link.n and link.outcome is State.SUCCEEDED]
 
 
@@ -63,6 +64,8 @@ class Unread:
                 doubt = doubt or f"it has not read {what} yet, and the rehearsal ends before the task asks for its type"
                 continue
             kind, wait = asked
+            # Only the value that the wait would get next is sure to fail. A later wait may ask for another type. A message is
+            # next if neither a stored value nor an earlier message has filled the wait.
             is_next = wait not in filled if tag == INBOX else wait == link.name
             filled.add(wait)
             try:

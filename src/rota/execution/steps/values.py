@@ -36,7 +36,8 @@ def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature
     """Return the codec for a step's value. It is checked before the function runs."""
     unbound = function.__func__ if type(function) is MethodType else function
     if type(unbound) is not FunctionType:
-        return _new_codec(run, name, function)  # it may be unhashable, or equal to one with another annotation
+        # Other callables are not cached: they may be unhashable, or equal to a callable with another annotation.
+        return _new_codec(run, name, function)
     if (codec := run.codecs.get(function)) is None:
         if len(run.codecs) >= _MAX_CODECS:
             run.codecs.clear()
@@ -87,6 +88,7 @@ class NewStep:
 
     @property
     def links(self) -> list[tuple[str, str]]:
+        """The stored names and texts of the entries to save with this step."""
         errors = []
         for name, text in self._journal.unwritten():
             _step, tag = split_name(name)
@@ -101,7 +103,10 @@ class NewStep:
         return self._name, self._text
 
     def find_committed(self, known: list[Link]) -> bool:
-        """Return whether the step's own transaction has saved it, after it found the `known` links. It blocks."""
+        """Return whether the step's own transaction has saved the step. It blocks.
+
+        `known` has the links that the transaction checked. If the step is saved, it replaces them in the read set.
+        """
         run = self._run
         found = False
         link = run.read_set.step(self._name)
@@ -111,6 +116,7 @@ class NewStep:
             found = has_links(run.client.workflow_store().links, [link])
             return True
 
+        # `persist` is used for its retries. `read` returns true because a read is never refused.
         run.persist(read)
         if found:
             run.read_set.advance(known, link)
@@ -126,7 +132,10 @@ class NewStep:
         await self._run.io(None, self._journal.flush)
 
     def postponed(self) -> None:
-        """The step returns before it is saved, and at once: the steps before it may be waiting for its transaction."""
+        """Note that the step is saved only later, with the task's block or transaction.
+
+        The step returns without waiting for its turn, because the steps before it may be waiting for its transaction.
+        """
         self._journal.postponed.add(self._call.step)
         if not self._is_postponed:
             self._is_postponed = True
@@ -156,6 +165,7 @@ def _encode(run: Run, name: str, codec: Signature, value: object) -> tuple[str, 
         try:
             text = codec.encode_result(value)
         except ArgumentsError:
+            # The value does not fit the codec. If its type is in `TYPES`, a tag in the stored name records the type.
             tag = next((each for each, kind in TYPES.items() if unfaked(type(value)) is kind), "")
             if not tag:
                 raise

@@ -1,4 +1,8 @@
-"""Checks whether a sleep has ended or a signal has arrived. Each method blocks, and raises `Suspend` if the job must wait."""
+"""Checks whether a sleep has ended or a signal has arrived. Each method blocks, and raises `Suspend` if the job must wait.
+
+A wait for a signal has two links under one stored name. Link 0 is the journal entry with the deadline. Link 1 is the outcome:
+the signal, or a timeout, which has no `result`. A wait for a message makes the oldest unread message its link 1.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,7 @@ class SignalTimeout(WaitTimeout, Abandon):
 
 
 class InheritedTimeout(SignalTimeout):
-    """A cancelled call had stored its timeout. That uses up a try of the wait, but the task does not get it."""
+    """A cancelled call of the wait has stored a timeout. The timeout uses up a try, but is not raised in the task."""
 
 
 class Ready(Exception):
@@ -131,6 +135,7 @@ class Waits:
         except ArgumentsError as error:
             if self._journal.went_on_after(stored):  # it was valid, and the job may have acted on it
                 run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
+            # These marks make a manual retry drop the value.
             for wait in (stored, *self._deciding_wait(stored, message or name)):
                 self._journal.add(wait_mark(wait, REJECTED), "null")
             self._journal.flush()
@@ -139,7 +144,7 @@ class Waits:
     def wait_any(self, call: Call, sources: Mapping[str, str], names: list[str], timeout: Timeout) -> str:
         """Return the name that arrived first, or raise `SignalTimeout`.
 
-        `sources` has the names that count, by the stored names under which their next signal or message may lie.
+        `sources` maps each stored name under which a signal or message may lie to the name that the task gave.
         """
         run, stored = self._run, call.stored
         what = " or ".join(map(repr, names))
@@ -154,12 +159,14 @@ class Waits:
             decision = None if is_new else read_signal(store, run.job.id, stored)
             is_ranked = decision is None or (call.event is None and self._replay.is_concurrent)
             first = None
-            if is_ranked:  # the earliest arrival decides the outcome, or else the rank of this wait in a race
+            # Without a decision, the earliest arrival decides the outcome. With one, it only gives this wait's rank in a race.
+            if is_ranked:
                 first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources)))
             arrival = 0 if first is None else first.arrival or 0
             if run.client.app.eager and deadline == NEVER and first is None:
                 raise NotSupported(f"eager mode cannot wait for {what}: pass a timeout, or use rota.testing.fresh_store(app)")
-            if not isinstance(timeout, datetime):  # what is there when the wait begins is in time, whatever the clocks say
+            # With a relative timeout, anything that has arrived when the wait begins is in time, whatever the clocks say.
+            if not isinstance(timeout, datetime):
                 deadline = max(deadline, arrival)
             if is_new:
                 self._check_progress(first)
@@ -204,9 +211,11 @@ class Waits:
         return deadline
 
     def renewed(self, call: Call, first: Micros, own: Micros) -> Micros:
-        """Return the deadline of a saved wait, given that of its `first` call. A call after a cancelled one saves its `own`.
+        """Return the deadline of a saved wait.
 
-        The cancelled calls also get the latest deadline. A replay cancels them again before any outcome is due.
+        `first` is the deadline of the wait's first call, and `own` is the deadline that this call asks for. A new call after a
+        cancelled call saves and returns `own`. Any other call gets the latest saved deadline. That includes the cancelled calls
+        in a replay, which the task cancels again before any outcome is due.
         """
         latest = self._journal.replay_state.renewals.get(call.stored, Renewal(0, first))
         if call.cancellations <= latest.cancellations or call.event is not None or self._journal.went_on_after(call.stored):
@@ -217,7 +226,7 @@ class Waits:
         return own
 
     def returned_around(self, step: str, tries: int) -> str | None:
-        """Return the step inside which this wait was called, if that has returned."""
+        """Return the step inside which this wait was called, if that outer step has returned."""
         scope = self._journal.replay_state.inside.get(ended(step, tries), "")
         outer, _tag = split_name(scope)
         return outer if outer and self._journal.value(outer) else None
@@ -237,7 +246,8 @@ class Waits:
         if previous not in journal.saved:
             advice = f"give each step its own name, or {retry_from(name)}"
             run.abandon(mismatch(f"the saved error of {name!r} belongs to no wait", advice))
-        if outer := self.returned_around(name, call.tries - 1):  # a replay skips that wait, and would take this one for it
+        # A replay skips the earlier wait together with the step around it, and would mistake this wait for the earlier one.
+        if outer := self.returned_around(name, call.tries - 1):
             run.abandon(
                 f"the wait for the signal {name!r} timed out inside the step {outer!r}, which has returned: to wait again, "
                 "call receive outside steps"
@@ -276,7 +286,10 @@ class Waits:
             )
 
     def _deciding_wait(self, stored: str, name: str) -> list[str]:
-        """Return the `wait_any` that led straight to this wait, if any. It must decide anew once the value is dropped."""
+        """Return the stored name of the `wait_any` that led straight to this wait, as a list of at most one name.
+
+        That `wait_any` must decide anew once this wait's value is dropped.
+        """
         if self._chosen is None or self._chosen.name != name or self._replay.is_concurrent:
             return []
         return [self._chosen.wait] if self._journal.last_progress(before=stored) == self._chosen.wait else []
@@ -288,6 +301,7 @@ class Waits:
             raise Ready
 
     def _raise_timeout(self, call: Call, deadline: Micros, message: str) -> NoReturn:
+        # If this call has not timed out itself and its deadline lies ahead, the stored timeout is that of a cancelled call.
         is_inherited = call.cancellations and call.over_at is None and deadline > self._run.now()
         call.arrival = None
         if is_inherited:
@@ -303,7 +317,8 @@ class Waits:
 
     def _save(self, call: Call, name: str, fields: object, deadline: Micros) -> None:
         self._run.check_not_stopped()
-        if call.cancellations or call.stored in self._journal.replay_state.renewals:  # a manual retry leaves those
+        # A manual retry keeps the renewals of a dropped wait, so a new renewal must replace the old deadline.
+        if call.cancellations or call.stored in self._journal.replay_state.renewals:
             self._renew(call, deadline)
         self._replay.add(call, name, msgspec.json.encode(fields).decode())
         self._journal.flush()
@@ -345,7 +360,10 @@ class Waits:
             self._journal.flush()
 
     def _record(self, call: Call, name: str | None, *because: Link) -> None:
-        """Store the name that `wait_any` has found, or else a timeout, unless the wait has an outcome by now."""
+        """Store the name that `wait_any` has found, or a timeout if `name` is `None`, unless the wait has an outcome by now.
+
+        `because` has the links on which the outcome rests. The write checks that the store still has them.
+        """
         self._run.check_not_rehearsed()
         self._run.check_not_stopped()
         if name is None:
@@ -353,6 +371,7 @@ class Waits:
         else:
             link = Link(self._run.job.id, call.stored, 1, outcome=State.SUCCEEDED, result=msgspec.json.encode(name).decode())
         try:
+            # `True` is the argument `durable`.
             held = self._run.read_set.write(
                 None, lambda store, known: store.append_links(*self._run.claim, [*known, *because], [link], True)
             )
