@@ -1,4 +1,9 @@
-"""Arguments that an operator types: for a new job, or in place of those of a failed one."""
+"""Arguments that an operator types: for a new job, or in place of the arguments of a failed job.
+
+A stored payload is a JSON object of arguments by name. Its key `"*"` has the list of unnamed arguments. A value can have three
+forms here: `stored` is the value in the payload, `shown` is that value with a placeholder for each secret, and `typed` is the
+operator's input.
+"""
 
 from __future__ import annotations
 
@@ -46,10 +51,10 @@ class Field(Struct, frozen=True):
     text: str = ""
     """Its present value, with placeholders for secrets. Empty if it has none, or if all of it is secret."""
     hint: str = ""
-    """Its type and default."""
+    """The argument's type and default."""
     secret: bool = False
     locked: bool = False
-    """Whether it cannot be changed, because another job's output supplies it."""
+    """Whether the argument cannot be changed, because another job's output supplies it."""
     place: str | int | None = None
     """Its key in the stored payload, or its index among the unnamed arguments."""
 
@@ -81,6 +86,7 @@ def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tup
     parameters = read_signature(task.function).parameters.values()
     given = {each.name: read_value(task, each.name, texts[each.name]) for each in parameters if texts.get(each.name)}
     _check_no_placeholder(given)
+    # If `*args` has values, the parameters before it must be passed by position too.
     by_position = any(each.kind is each.VAR_POSITIONAL and each.name in given for each in parameters)
     for index, each in enumerate(parameters):
         if each.name not in given:
@@ -116,9 +122,11 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     names = redactor.positional_names(job.task, shown)
     parameters = {} if task is None else _shown_parameters(task)
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
+    # By index, the parameter name of each unnamed argument. An argument without such a name is labelled with its number from 1.
     labels: dict[int, str] = {}
     for order in (names or (), PARAMETERS.read(job.context) or ()):  # the job's own order wins: a deploy may have changed it
         labels |= {index: name for index, name in enumerate(order) if name in named}
+    # For each argument: its label, its `Field.place` and its shown value.
     stored: list[tuple[str, str | int, Any]] = [
         (labels.get(index, str(index + 1)), index, value) for index, value in enumerate(shown.pop("*", []))
     ]
@@ -141,9 +149,10 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
 
 
 def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str, str]) -> str:
-    """Return the job's arguments with these texts in place of some. Raises `ArgumentsError` if a worker could not use them.
+    """Return the job's payload after the edits in `texts`. Raises `ArgumentsError` if a worker could not use the result.
 
-    An empty text removes its argument, but keeps a secret one. A placeholder stands for the secret that it hides.
+    An empty text removes its argument, but leaves a secret argument unchanged. A placeholder stands for the secret that it
+    hides.
     """
     task = app.tasks.get(job.task)
     fields = {field.name: field for field in fields_of_job(job, task, redactor)}
@@ -158,6 +167,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
             continue
         if field.locked or name in ("*", "$outputs"):
             raise ArgumentsError(f"{name} cannot be changed: another job supplies it, or the name is reserved")
+        # `holder` is the container of the stored argument, and `seen` is the container of its shown form.
         holder: Any = unnamed if isinstance(place, int) else payload
         seen = shown["*"] if isinstance(place, int) else shown
         if text:
@@ -187,7 +197,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
 
 
 def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, fresh: bool | None) -> Changed:
-    """Give a job these arguments, of which `names` differ, and apply the retry. Raises `MoveRefused`.
+    """Give a job these arguments, and retry it. `names` lists the arguments that differ. Raises `MoveRefused`.
 
     A job with saved steps needs `fresh` or `from_step`, because the steps' values came from the old arguments.
     """
@@ -216,6 +226,7 @@ def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, 
                 bulk.recorder.add(edited, 1, [job.id])
             raise
         if not bulk.changed:
+            # The retry was refused, so restore the old arguments.
             flows.set_arguments(job.id, args, job.args)
             raise MoveRefused(
                 f"job {job.id} was not changed, because an unfinished job has its unique key: cancel that one first"
@@ -276,6 +287,7 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
 
 
 def _shown_parameters(task: _AnyTask) -> Mapping[str, _Parameter]:
+    """Return the parameters of a task's form. A batch task has one, which takes a single item of the batch."""
     if task.batching is None:
         return read_signature(task.function).parameters
     name = task.batching.parameter
@@ -287,6 +299,7 @@ def _shown_parameters(task: _AnyTask) -> Mapping[str, _Parameter]:
 
 def _field(parameter: _Parameter, redactor: Redactor) -> Field:
     numeric = parameter.annotation in (int, "int", int | None, "int | None")
+    # `is_secret` looks at the type of the value too: a number such as `max_tokens` is no secret. So it gets a sample value.
     secret = redactor.is_secret(parameter.name, 0 if numeric else "")
     default = parameter.default
     if default is parameter.empty:
@@ -332,12 +345,17 @@ def _with_secrets(name: str, typed: Any, shown: Any, stored: Any) -> Any:
 
 
 def _items_with_secrets(name: str, typed: list[Any], shown: list[Any], stored: Any) -> list[Any]:
-    """An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed."""
+    """Return the typed list with the stored secrets in place of their placeholders.
+
+    An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed.
+    """
+    # The indexes of the typed items that have a placeholder and differ from the item that was shown at the same index.
     edited = [index for index, item in enumerate(typed) if _has_placeholder(item) and shown[index : index + 1] != [item]]
     items = []
     for index, item in enumerate(typed):
         is_unique = shown.count(item) == 1
         old_index = shown.index(item) if index in edited and is_unique else index  # the item may only have moved
+        # If items were added or removed, an index alone does not identify the old item.
         has_counterpart = old_index < len(shown) and (len(typed) == len(shown) or is_unique)
         if has_counterpart and (shown[old_index] == item or edited == [index]):
             items.append(_with_secrets(name, item, shown[old_index], stored[old_index]))
@@ -390,6 +408,7 @@ def _validate(app: App, job: JobRow, secrets: list[str]) -> None:
         if (limits := app._limit_registry) is not None and not slots_of(job.args):
             limits.partitions(job.task, job.args)
     except ArgumentsError as error:
+        # The error message may quote a secret, so look for the beginning of each secret in it.
         if any(secret[:12] in str(error) for secret in secrets):
             raise ArgumentsError(f"a secret argument does not fit the signature of {job.task}: enter it again") from None
         raise

@@ -1,7 +1,8 @@
 """The audit log: who changed what, from the dashboard or the command line.
 
-A record is a row of `AUDIT`, at its time. The ends of its jobs' ids are spread over `AUDIT_JOBS` at the same position, so that
-a job's page reads only a part of them. `AUDIT_SUBJECTS` has a copy of the last record of each limit and schedule.
+A record is a row of the series `AUDIT`, and the row's position is the record's time. The series in `AUDIT_JOBS` are shards of
+an index: at the same position, they list the last characters of the ids of the changed jobs. A job's page reads only the shard
+of that job. `AUDIT_SUBJECTS` has a copy of the last record of each limit and schedule.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ _TAIL = 12
 """How many characters at the end of an id identify a job here. They are random."""
 _MAX_NAMED = 5
 _PASSING = ("edit", "run")
-"""The actions on a schedule that leave it paused."""
+"""The actions that leave a paused schedule paused. Their records do not replace its last record in `AUDIT_SUBJECTS`."""
 PAST_TENSE = {
     Transition.RETRY: "retried",
     Transition.EDIT: "edited",
@@ -46,7 +47,7 @@ class AuditRecord(Struct, frozen=True, omit_defaults=True):
     """A change by an operator, as `Rota.audit_log` returns it."""
 
     at: Micros
-    """When it was made. No two records have the same time."""
+    """When the change was made. No two records have the same time."""
     user: str
     source: str
     """`dashboard` or `command line`."""
@@ -56,7 +57,7 @@ class AuditRecord(Struct, frozen=True, omit_defaults=True):
     jobs: int = 0
     """How many jobs it changed."""
     ids: tuple[str, ...] = ()
-    """The ids of the first five of them."""
+    """The ids of the first five changed jobs."""
     subject: str = ""
     """The limit or schedule that it changed."""
     value: str | None = None
@@ -67,7 +68,8 @@ class AuditRecord(Struct, frozen=True, omit_defaults=True):
 class Recorder:
     """Keeps one record up to date while a change goes through its transactions.
 
-    If the store refuses the record, the change goes on, because deleting jobs may be the cure. The next write catches up.
+    If the store refuses the record, the change goes on, because deleting jobs may be what makes the store work again. The next
+    write of the record includes the jobs that were missed.
     """
 
     store: Store
@@ -147,10 +149,11 @@ def record(
     """Record a change, and return its time, or `None` if the store has no `SeriesTable`. Raises `StoreError`.
 
     `jobs` counts the changed jobs if their `ids` are unknown.
-    `continues` is the time of a record of the same user and action, which then counts these jobs too.
+    `continues` is the time of an earlier record of the same user and action. These jobs are then added to that record.
     """
     if (table := series_table(store)) is None:
         return None
+    # A read of no ranges returns only the current time.
     at, _ = table.read([], now)
     user, description = clean(one_line(user), 200), clean(one_line(description), 1_000)
     new = AuditRecord(
@@ -166,7 +169,10 @@ def record(
 
 
 def _extend(table: SeriesTable, new: AuditRecord, ids: Sequence[str]) -> bool:
-    """Add the jobs to the record at `new.at`. Return false if it is missing, is another change's, or has just changed."""
+    """Add the jobs to the record at `new.at`.
+
+    Return false if that record is missing, belongs to another change, or was modified after this function read it.
+    """
     at = new.at
     _, rows = table.read([SeriesRange(AUDIT, at, at)])
     old = next((each for _, each in decoded(rows, AUDIT, AuditRecord)), None)
@@ -191,6 +197,7 @@ def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[Serie
 
 
 def _by_shard(ids: Iterable[str]) -> dict[str, list[str]]:
+    """Return the last characters of each id, by shard. The last two hexadecimal digits of an id select its shard."""
     shards: dict[str, list[str]] = {}
     for id in ids:
         shards.setdefault(AUDIT_JOBS[int(id[-2:], 16) % len(AUDIT_JOBS)], []).append(id[-_TAIL:])
@@ -214,6 +221,7 @@ def records(store: Store, limit: int, before: Micros | None, now: Micros | None,
     last = latest if before is None else min(before - 1, latest)
     span = 10 * SECOND
     found: list[AuditRecord] = []
+    # The loop goes back in time. `last` is the end of the next period, and each period is six times as long as the one before.
     while last >= first and len(found) < limit:  # a read has no limit, so ever longer periods are read
         start = max(first, min(last, present) - span)
         _, rows = table.read([SeriesRange(AUDIT, start, last)], now)
@@ -239,7 +247,7 @@ def overrides_by(store: Store, limits: Iterable[LimitStatus]) -> dict[str, Audit
 
 
 def pauses_by(store: Store, schedules: Iterable[tuple[str, str]]) -> dict[tuple[str, str], AuditRecord]:
-    """Return, by task and name, the last change of these schedules by an operator, if it paused them."""
+    """Return, by task and name, the record of each of these schedules whose last change by an operator was a pause."""
     keys = {schedule_subject(*key): key for key in schedules}
     return {keys[each.subject]: each for each in _last(store, keys) if each.action == "pause"}
 

@@ -23,14 +23,17 @@ _MAX_ITEMS = 200_000
 
 
 class Running(Struct, frozen=True):
-    """The running jobs, with one for each call: its leader, which is `cancelling` only if all its items are."""
+    """The running jobs. A call of a batch task is listed once, as its leader.
+
+    The leader is `cancelling` here only if all the items of the call are.
+    """
 
     jobs: list[JobRow]
     sizes: dict[str, int]
-    """By the id of such a job, the number of running items that it stands for."""
+    """By the id of a call's leader, the number of running items of the call."""
 
     def slots(self, claimed: Mapping[str, int]) -> Counter[str]:
-        """Turn the numbers of running jobs by worker into numbers in which a call counts once."""
+        """Return the occupied slots by worker, given its number of running jobs. All items of a call share one slot."""
         slots = Counter(claimed)
         for job in self.jobs:
             if job.id in self.sizes and job.worker is not None and slots[job.worker]:
@@ -68,7 +71,7 @@ def running_jobs(store: Store, limit: int = _PAGE) -> Running:
 
 
 def last_call(store: Store, job: JobRow) -> Call | None:
-    """Return the call of the job's running or last run, unless it ran alone."""
+    """Return the batch call of the job's current or last run, or `None` if the job ran alone."""
     if (record := _last_record(store, job)) is None:
         return None
     progress = record.progress

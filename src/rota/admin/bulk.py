@@ -101,7 +101,7 @@ class BulkChange:
     def apply_to_rows(self, rows: Iterable[JobRow], only: Collection[State], began: Micros) -> None:
         """Change these jobs, which come newest first. The delay of an edit counts from `began`.
 
-        One batch is in memory at a time, until the order matters. From there on, the ids of all the remaining jobs are.
+        One batch is in memory at a time. Once a batch has a job whose order matters, the ids of all remaining jobs are read.
         """
         rest = iter(rows)
         while page := list(islice(rest, BATCH_SIZE)):
@@ -138,12 +138,15 @@ class BulkChange:
         self, page: list[JobRow], rest: Iterable[JobRow], only: Collection[State], began: Micros, ordered: bool = False
     ) -> None:
         transition, edit = self.change.transition, self.change.edit
-        if edit is not None and edit.delay is not None:  # counted from each batch, it would make the older jobs run last
+        # Turn a delay into a fixed time. The older jobs are edited last, so a delay from each batch would make them run last.
+        if edit is not None and edit.delay is not None:
             self.change = replace(self.change, edit=replace(edit, run_at=began + edit.delay, delay=None))
         batches: Iterable[list[str]] = [[row.id for row in page]]
+        # `resume` is the id below which an interrupted change must continue. Normally that is the oldest job of the page.
         resume = page[-1].id
         if ordered or jobs.order_matters(self.store, transition, page):
-            resume = str(UUID(int=UUID(page[0].id).int + 1))  # the newest jobs may come last
+            # In the new order the newest jobs may come last, so `resume` is the id just above the page's newest job.
+            resume = str(UUID(int=UUID(page[0].id).int + 1))
             batches = jobs.in_order(transition, chain(page, rest))
         if self.change.followers:
             self.resume = resume
@@ -162,6 +165,10 @@ class BulkChange:
     def _commit(
         self, run: Callable[[], list[Changed]], only: Collection[State], followers: Container[str] = (), resume: str = ""
     ) -> list[Changed]:
+        """Call `run`, which is one transaction. Count and audit its results, report the progress, and return the results.
+
+        `followers` has the ids that are counted as revived followers instead of as selected jobs.
+        """
         transition = self.change.transition
         with self.guard():
             results = run()
@@ -178,6 +185,7 @@ class BulkChange:
             self.revived += [each for each in applied if each.id in followers]
             if self.recorder is not None:
                 self.recorder.add(self._describe(), len(applied), [each.id for each in applied])
+        # Without `keep`, remember only the jobs that `stranded` examines: those that are scheduled again or have followers.
         if done and transition is Transition.RETRY and not self.keep:
             followed = set(extended(self.store).followed([each.id for each in done]))
             self.done += [each for each in done if each.after is State.SCHEDULED or each.id in followed]
@@ -254,11 +262,11 @@ def change_matching(
 
     Jobs enqueued after `began` (see `count_jobs`) are spared, and so is a job that leaves the search's states during the step.
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is
-    `app._settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of these.
+    `app._settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of the matching jobs.
     `on_change` receives the changes that were made.
 
-    A retry that meets a job with a sequence or a dependency must go from the oldest job, and a job that gathers must be removed
-    before its children. Such a step changes all the remaining jobs, in transactions of 500.
+    Sometimes the order matters. Jobs with a sequence or a dependency must be retried oldest first, and a job that gathers must
+    be removed before its children. A step that meets such a job changes all the remaining jobs, in transactions of 500.
 
     >>> from rota import Rota
     >>> from rota.admin import count_jobs

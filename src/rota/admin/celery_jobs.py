@@ -35,14 +35,14 @@ class Notice(Struct, frozen=True):
     queue: str
     task: str
     key: str
-    """The key of the value with its list of `Ending`."""
+    """The key under which the store's key-value table has the list of `Ending` for these jobs."""
     left_at: Micros
     unregistered: bool = False
     """Whether the jobs failed because no worker has their task."""
 
 
 class Ending(Struct, frozen=True):
-    """What a report needs of a job, which may be deleted by then."""
+    """The facts about a job that a report needs. They are copied, because the job may be deleted before the report."""
 
     id: str
     args: str
@@ -60,12 +60,12 @@ class Ending(Struct, frozen=True):
 def before_change(
     store: Store, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State]
 ) -> dict[str, Changed]:
-    """Return the changes that must be refused, by id, and leave notices of the others.
+    """Return the retries that must be refused, by id. For any other transition, leave notices of the Celery jobs.
 
     A notice precedes its change, so that an interruption cannot lose it. The reporter checks what became of the job.
     """
     allowed = [state for state in TRANSITIONS[transition] if not only or state in only]
-    # A retry concerns Celery only if the job has finished, and any other change only if it has not.
+    # A retry concerns Celery only for a finished job, and any other change only for an unfinished job.
     is_retry = transition is Transition.RETRY
     jobs = _celery_jobs(store, ids, [state for state in allowed if state.final == is_retry])
     if not jobs:
@@ -126,7 +126,8 @@ def save_endings(store: Store, notice: Notice, endings: Sequence[Ending]) -> Non
 def delete_notices(store: Store, positions: Iterable[int]) -> None:
     table = SeriesTable(extended(store))
     ranges = [SeriesRange(CELERY_NOTICES, position, position) for position in positions]
-    # Only a swap deletes rows. This one swaps a constant row, which is either there already or missing.
+    # Only a swap can delete rows, so swap a row whose content is always "1". The first swap expects that row, and the second
+    # creates it. Both fail only if another process creates the row between them, and then the loop tries again.
     version = SeriesRow(CELERY_NOTICES_VERSION, 0, "1")
     while ranges:
         if table.swap("1", version, ranges, []) or table.swap(None, version, ranges, []):
@@ -137,7 +138,7 @@ def _celery_jobs(store: Store, ids: Sequence[str], states: Collection[State]) ->
     if not (ids and states and implements(store, "key_values")):
         return []
     brief = previews(store)
-    # A message begins with its id, and only a job that does so is read whole.
+    # The arguments of a Celery job begin with the id of its message. Only jobs whose preview begins so are read in full.
     likely = (job for job in brief.get(ids) if job.state in states and job.args.startswith('{"id":"'))
     whole = (whole_call(brief, job) for job in likely)
     return [job for job in whole if not isinstance(job.args, Cut) and has_message(job.args)]

@@ -17,7 +17,10 @@ DUE_STATES = frozenset({State.QUEUED, State.HELD})
 
 
 def unfinished_by_queue(store: Store, now: Micros | None = None) -> list[Unfinished]:
-    """Return `Store.unfinished`, in which a waiting job is due once a worker would release or cancel it."""
+    """Return `Store.unfinished`, with an earlier `oldest` where a job that waits for others can be released or cancelled.
+
+    Such a job counts as due from the time at which a worker would release or cancel it.
+    """
     since: dict[tuple[str, State], Micros] = {}
     for count in extended(store).unsettled_counts(now):
         key = count.queue, count.state
@@ -47,7 +50,7 @@ def due_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
 
 
 def since_resume(counts: Sequence[Count], resumed: Mapping[str, Micros]) -> list[Count]:
-    """Return the counts with `oldest` as the start of the wait: no earlier than when its queue or task was `resumed`."""
+    """Return the counts with `oldest` moved forward to the last resume of their queue or task, if that is later."""
     return [
         replace(count, oldest=max(count.oldest, last_resume(count.queue, resumed), resumed.get(pause_name(count.task), 0)))
         for count in counts

@@ -23,12 +23,15 @@ _INTERRUPTIONS = ("WorkerLost", "Interrupted", "ChildDied")
 
 
 class Effects(Struct, frozen=True):
-    """Numbers of jobs among those examined. `None` means that there may be such jobs among the others."""
+    """How many of the examined jobs have each side effect.
+
+    `None` means that no examined job has the effect, but a job outside the sample may have it.
+    """
 
     partial: bool
     """Whether the numbers are lower bounds."""
     followers: int = 0
-    """For a retry, the cancelled followers that it can revive. Otherwise the unfinished jobs that wait for these."""
+    """For a retry, the cancelled followers that it can revive. Otherwise the unfinished followers of the jobs."""
     early: int | None = 0
     """The jobs that have not failed and would run before they are due."""
     succeeded: int | None = 0

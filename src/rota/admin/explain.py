@@ -59,8 +59,10 @@ def explanation(
     pause = queue_pause(job.queue, pauses, current) or of_task
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
+    # The workers whose version of the task is recent enough for this job.
     able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
     stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, able, current)
+    # A queued job waits for a slot only if nothing else keeps it from running.
     needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
     load = _occupancy(store, job, able, pauses, current) if needs_slot and sees_all else None
     wait = wait_of(store, job, current)
@@ -144,6 +146,7 @@ def _partitions_of(registry: LimitRegistry, job: JobRow) -> list[tuple[str, str]
 
 
 def _position(store: Store, job: JobRow) -> int | None:
+    """Return how many queued jobs come before this one in its queue, or `None` if the queue is too long to scan."""
     queued = store.find(Filter((State.QUEUED,), queue=job.queue), _MAX_SCANNED)
     if len(queued) == _MAX_SCANNED:
         return None

@@ -25,18 +25,21 @@ MAX_FAILURES = 10_000
 MAX_GROUPS = 200
 
 _MAX_MESSAGES = 4
-"""The messages of one task and type that keep a group of their own, if others are folded."""
+"""How many messages of one task and exception type keep a group of their own when the rest are folded into one group."""
 _MIN_SHARE = 100
 """The fewest failures that are read of a task."""
 _BATCH = 500
 _MAX_FAILURES_WITHOUT_SCAN = 500
-"""The same on a store without `Feature.SCAN`, where each job costs a read of its attempts."""
+"""The most failed jobs that are read from a store without `Feature.SCAN`, where each job costs a read of its attempts."""
 _Key = tuple[str, str, str]
 """A task, an exception type and a masked message."""
 
 
 class FailureGroup(Struct, frozen=True):
-    """The jobs of one task that last raised one type of exception, with the same message but for its numbers, ids and paths."""
+    """The jobs of one task that last raised the same type of exception with the same message.
+
+    Numbers, ids and paths in the messages may differ.
+    """
 
     task: str
     error_type: str
@@ -74,7 +77,7 @@ def failure_groups(
 ) -> Failures:
     """Group the 10,000 most recent failures, and a share of every other task's, by task, exception type and message.
 
-    `since` leaves out earlier ones. With `retrying`, as many jobs that wait for a retry are included.
+    `since` leaves out earlier failures. With `retrying`, jobs that wait for a retry are included, up to the same number.
 
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
@@ -86,7 +89,7 @@ def failure_groups(
 
 
 class FailingJobs(Struct, frozen=True):
-    """The newest jobs whose last attempt failed. A list that lacks some is a `Partial`."""
+    """The newest jobs whose last attempt failed. A list that may be incomplete is a `Partial`."""
 
     failed: list[FailedJob]
     retrying: list[FailedJob] | None
@@ -100,19 +103,22 @@ class FailingJobs(Struct, frozen=True):
         declared: Container[str] = (),
         counts: Sequence[Count] | None = None,
     ) -> Failures:
-        """Group the jobs with the queue, task and error of `scope`, and read those of tasks that newer failures have hidden.
+        """Group the jobs that have the queue, task and error of `scope`.
 
-        Each task keeps its largest group. If there are too many groups, those of `declared` tasks come before the others.
+        If newer failures have pushed a task out of the lists, its jobs are read from the store. Each task keeps its largest
+        group. If there are too many groups, the groups of `declared` tasks come before the others.
         """
         if counts is None:
             counts = all_counts(store) if isinstance(self.failed, Partial) or isinstance(self.retrying, Partial) else ()
         counts = [each for each in counts if _is_in(scope, each)]
+        # `lacking` has the tasks that may have more failures than were read.
         failed, lacking = _of_each_task(store, self.failed, counts, scope, retrying=False)
         waiting, lacking_waiting = _of_each_task(store, self.retrying, counts, scope, retrying=True)
         start = since or 0
         # A task that was read back to before the period lacks no failure within it.
         lacking -= {job.task for job in failed if job.failed_at < start}
         lacking |= lacking_waiting
+        # By id, each job and whether it waits for a retry.
         jobs = {job.id: (job, True) for job in waiting} | {job.id: (job, False) for job in failed}
         read = [(job, is_retried) for job, is_retried in jobs.values() if job.failed_at >= start]
         chosen = ((job, is_retried) for job, is_retried in read if _has_error(scope, job))
@@ -132,13 +138,14 @@ def _has_error(scope: Search, job: FailedJob) -> bool:
 
 def _ids_to_list(groups: list[FailureGroup], declared: Container[str]) -> set[str]:
     """Return the ids of the groups that fit in a list. `groups` has the largest first."""
+    # By task, the id of its largest group. The list is reversed because the last entry for a task wins.
     largest = {each.task: each.id for each in reversed(groups) if each.task in declared or not declared}
     ranked = sorted(groups, key=lambda each: (largest.get(each.task) != each.id, each.task not in declared))
     return {each.id for each in ranked[: max(MAX_GROUPS, len(largest))]}
 
 
 def folds(search: Search) -> bool:
-    """Return whether a list of these failures folds the rarer messages. One that is about a single error lists them all."""
+    """Return whether the rarer messages are folded into one group. A search for a single error lists every message."""
     return search.error_type is None and search.error_group is None
 
 
@@ -161,6 +168,7 @@ def _of_each_task(
             most[count.task] += count.jobs
     lacking = {task for task in most if seen[task] < most[task]}
     share = max(_limit(store) // max(1, len(lacking)), min(_MIN_SHARE, _limit(store)))
+    # Read a task again if it has at most half of its share so far, or if all of its jobs fit in the share.
     if wanted := {task for task in lacking if 2 * seen[task] <= share or most[task] <= share}:
         found = extended(store).failures_of(sorted(wanted), scope.queue, share + 1, retrying=retrying)
         jobs = list({job.id: job for job in (*jobs, *found)}.values())
@@ -189,7 +197,10 @@ def groups_among(store: Store, rows: Iterable[JobRow], *, fold: bool = True) -> 
 def _grouped(
     jobs: Iterable[tuple[FailedJob, bool]], scope: Search, fold: bool, lacking: Container[str] = ()
 ) -> list[FailureGroup]:
-    """Each job comes with whether it waits for a retry. Among groups of one size, the latest failure comes first."""
+    """Group the jobs, the largest group first. Among groups of one size, the group with the latest failure comes first.
+
+    Each job comes with whether it waits for a retry. `lacking` has the tasks with failures that were not read.
+    """
     sizes: Counter[_Key] = Counter()
     retries: Counter[_Key] = Counter()
     samples: dict[_Key, FailedJob] = {}
@@ -238,13 +249,17 @@ def _by_size(groups: Iterable[FailureGroup]) -> list[FailureGroup]:
 
 
 def _folded(groups: list[FailureGroup]) -> list[FailureGroup]:
-    """Keep a few groups of one task and type, and sum the rest. Large groups stay, and those that begin with another word."""
+    """Keep a few groups of one task and exception type, and sum the rest in one group.
+
+    A group is preferred if it has a tenth of the jobs, or if it is the largest whose message begins with its first word.
+    """
     if len(groups) <= _MAX_MESSAGES + 1:
         return groups
     groups = _by_size(groups)
     total = sum(each.jobs for each in groups)
     largest_by_first_word = {masked(each.message).partition(" ")[0]: each for each in reversed(groups)}
     firsts = {each.id for each in largest_by_first_word.values()}
+    # The sort is stable and false sorts first, so the preferred groups lead, still in order of size.
     groups.sort(key=lambda each: each.id not in firsts and 10 * each.jobs < total)
     kept, rest = groups[:_MAX_MESSAGES], groups[_MAX_MESSAGES:]
     latest = max(rest, key=lambda each: each.last_at)
@@ -274,6 +289,7 @@ def read_failures(store: Store, retrying: list[FailedJob] | None) -> FailingJobs
 
 
 def _bounded(store: Store, jobs: list[FailedJob]) -> list[FailedJob]:
+    """Cut a list that was read with a limit of one more than `_limit`. The extra job shows that the list is incomplete."""
     return Partial(jobs[:-1]) if len(jobs) > _limit(store) else jobs
 
 

@@ -1,4 +1,8 @@
-"""Reading the history: time series, sums by task or queue, and totals."""
+"""Reading the history: time series, sums by task or queue, and totals.
+
+The history has a series for each `Scope`: `()` is everything, `(queue,)` is a queue, and `(queue, task)` is a task in a queue.
+The series `INDEX` lists the scopes. `PENDING` has the batches that no rollup has added to the series yet.
+"""
 
 from __future__ import annotations
 
@@ -141,6 +145,7 @@ def totals(store: Store) -> list[Total]:
     """Return the totals, ordered by queue and task. See `Rota.history_totals`."""
     _, rows = extended(store).read_history([HistoryRange(INDEX), HistoryRange(PENDING)])
     index, _ = roll_up(index_in(rows), batches_in(rows))
+    # Each pair is a time, a queue, a task and their total activity. The time is not needed here.
     return sorted((Total(*pair[1:]) for pair in index.pairs), key=lambda total: (total.queue, total.task))
 
 
@@ -152,6 +157,7 @@ def _read(
     times = range(floor(present - span, step), present + 1, step)
     index = index_in(rows)
     scopes = [scope for scope in index.scopes if wanted(scope)]
+    # Read the series together with the index, until the index of that read lists the same scopes that were read.
     while True:
         ranges = [HistoryRange(series_name(step, scope), times[0], times[-1]) for scope in scopes]
         _, rows = store.read_history([HistoryRange(INDEX), HistoryRange(PENDING), *ranges], present)

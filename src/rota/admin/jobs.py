@@ -116,8 +116,9 @@ def change(
     """Cancel, retry or delete these jobs, and return a result for each, in order. A malformed id counts as unknown.
 
     If `only` is given, jobs in other states are left unchanged. With `fresh`, a retry drops the jobs' steps. With
-    `from_step`, it drops that step and the later ones, one job at a time; if a job lacks the step, it raises `ConfigError` and
-    changes none. With `keep_signals`, the signals of those steps stay.
+    `from_step`, a retry drops that step and the later ones, one job at a time. If a job lacks the step, `ConfigError` is raised
+    and no job is changed. With `keep_signals`, the signals of the dropped steps stay. `kept` has the final states in which the
+    app keeps jobs.
     """
     check_from_step(from_step, fresh, keep_signals)
     transition, ids = check_transition(transition), check_ids(ids)
@@ -142,6 +143,7 @@ def change(
         _warn_of_old_arguments(store, changed)
     if transition is Transition.CANCEL:
         _warn_of_successors(store, changed)
+    # A failed job that was retried or deleted no longer counts towards its task's outage.
     if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
         with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
             streaks.dismiss_jobs(store, dealt_with)
@@ -160,7 +162,7 @@ def _delete_cancelled(store: Store, cancels: list[Changed], now: Micros | None) 
 
 
 def _explain_outdated(store: Store, retries: list[Changed], only: Collection[State]) -> list[Changed]:
-    """Give the reason to each debounced job that a retry has left finished."""
+    """Return the results, with a `refusal` added for each debounced job that the retry has left finished."""
     states = FINAL.intersection(only or FINAL)
     refused = [each.id for each in retries if each.after in states and each.after is each.before and not each.refusal]
     if not refused:
@@ -189,7 +191,10 @@ def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
 
 
 def _warn_of_successors(store: Store, cancels: list[Changed]) -> None:
-    """Log each superseded job whose work goes on. Its successor is not cancelled, because that is somebody else's call."""
+    """Log each superseded job whose work goes on in a successor.
+
+    The successor is not cancelled, because it belongs to a different call.
+    """
     unchanged = [each.id for each in cancels if each.before is State.CANCELLED]
     if not unchanged:
         return
@@ -216,7 +221,10 @@ def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, onl
 
 
 def dismiss_pruned(store: Store, transition: Transition, which: Where) -> bool:
-    """After a change of all these jobs: if it deleted a task's failures, end its outage. Return whether pruned jobs had one."""
+    """End a task's outage if a bulk change has deleted all of the task's failed jobs.
+
+    `which` is the filter of that change. Return whether pruned jobs had kept an outage open.
+    """
     if is_confined(store):  # the failures of other tenants remain
         return False
     with suppress(StoreError):
@@ -227,8 +235,8 @@ def dismiss_pruned(store: Store, transition: Transition, which: Where) -> bool:
 def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) -> bool:
     """Return whether one of these jobs may have to be changed after older ones.
 
-    A job is retried after its parents and the earlier jobs of its sequence. It is removed after the job that gathers it, which
-    would otherwise go on without it.
+    A job is retried after its parents and after the earlier jobs of its sequence. A child is cancelled or deleted after the job
+    that gathers it, because the gathering job would otherwise go on without the child.
     """
     if not rows:
         return False
@@ -238,14 +246,16 @@ def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) 
     if transition is Transition.EDIT or not implements(store, "followed"):
         return False
     followed = flows.followed([row.id for row in rows if not row.state.final])
+    # Ids sort by time, and `followers` returns the lowest first. So this asks whether a job has a follower older than itself.
     return any(follower < id for id in followed for follower in flows.followers(id, 1))
 
 
 def retry_order(row: JobRow) -> tuple[int, int, str]:
     """Return a job's sort key for a retry: parents come before their followers, and a sequence keeps its order.
 
-    That is the order of the enqueues, except that a debounced job may inherit followers which are older than itself. Such a job
-    has no parents, so it can come first. The newest leads, because only one job of a key can be retried.
+    That is the order of the enqueues, with one exception. A debounced job may inherit followers that are older than itself. It
+    has no parents, so debounced jobs can come first. Among them the newest comes first, because only one job of a key can be
+    retried.
     """
     if row.debounce_key is not None:
         return 0, -row.created_at, row.id
@@ -255,12 +265,15 @@ def retry_order(row: JobRow) -> tuple[int, int, str]:
 def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[str]]:
     """Read all the jobs, and return their ids in batches, in the order in which to change them.
 
-    A retry takes them in `retry_order`. Otherwise a job comes before those that it may wait for.
+    A retry takes the jobs in `retry_order`. For other changes, a job comes before the jobs that it may wait for.
     """
 
     def sort_key(row: JobRow) -> tuple[int, int, str]:
         if transition is Transition.RETRY:
             return retry_order(row)
+        # Ids grow with time, so `-age` sorts the newest job first. Blocked jobs that have never run come first, newest first,
+        # because a follower is newer than its parents. Unfinished jobs that have run come next, oldest first, because a job
+        # that gathers is older than its children. All other jobs come last.
         age = UUID(row.id).int
         if row.blocked and not row.claim:
             return 0, -age, row.id

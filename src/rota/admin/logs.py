@@ -21,7 +21,7 @@ from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
 
 def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] = (0, 0)) -> list[LogLine]:
-    """Return the lines that follow `after`, a run and a line's number. A job that is gone has none."""
+    """Return the log lines that follow `after`, which is a run and a line's number. A job that is gone has no lines."""
     rows = job_logs(store, id)
     lines = lines_of(rows, after)
     found = store.get([id]) if lines else []
@@ -39,7 +39,10 @@ def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] 
 
 
 def _without_items(store: Store, row: LogRow, lines: Sequence[LogLine], redactor: Redactor) -> list[LogLine]:
-    """Return the lines of this run without the secrets of its call's items. Those of a deleted item are unknown."""
+    """Return the lines of this run, with the secrets of all items of its batch call hidden.
+
+    The secrets of a deleted item are unknown, so the lines are then hidden entirely.
+    """
     own = [line for line in lines if line.run == row.claim]
     if not own or (record := record_in(row)) is None:
         return own

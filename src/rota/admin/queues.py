@@ -126,7 +126,7 @@ def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
 
 
 def queue_pause(queue: str, pauses: Iterable[PauseRow], now: Micros) -> PauseRow | None:
-    """Return the pause that applies to a queue. Of its own and that of all queues, it is the one that ends last."""
+    """Return the pause that applies to a queue. If both the queue and all queues are paused, return the later-ending one."""
     found = active_pauses((pause for pause in pauses if pause.queue in (queue, ALL_QUEUES)), now)
     return max(found, key=lambda pause: (pause.until is None, pause.until or 0, pause.queue == queue), default=None)
 

@@ -62,7 +62,7 @@ def attempt_record(row: AttemptRow) -> Record:
 
 
 def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = None) -> Record:
-    """`states` has those of the jobs of its last runs."""
+    """Return a schedule's record. `states` has the states of the jobs of its last runs, by id."""
     job = schedule.job
     return {
         "task": schedule.task,

@@ -20,7 +20,10 @@ from rota.tasks.task import Task
 def periods(
     store: Store, usual: Ages, given: Ages | None, tasks: Mapping[str, Task[..., Any, Any]], now: Micros | None
 ) -> tuple[Ages, dict[str, Retention]]:
-    """Return the `ages` and the tasks' own retentions of a purge. With `given` ages it covers only their states."""
+    """Return the ages at which a purge deletes jobs, by state, and the retentions of the tasks that have their own.
+
+    `usual` has the app's ages. `given` replaces them, and the purge then covers only the states in `given`.
+    """
     own: dict[str, Retention] = dict(extended(store).retentions())
     for row in with_longest(store, [task for task in tasks.values() if task.retention], own, now):
         stored = own.get(row.name, {})

@@ -99,7 +99,7 @@ class Selection(Struct, frozen=True):
     after: ScheduleKey | None = None
     limit: int | None = None
     prefix: str = ""
-    """Selects the names that begin with it, and lists them without it."""
+    """Only the names that begin with this prefix are selected, and they are listed without it."""
 
     def __post_init__(self) -> None:
         if self.name is not None:
@@ -150,6 +150,7 @@ def schedules(
     options = TaskOptions(store, tasks)
     listed = []
     for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
+        # `entry` is the schedule as this app declares it, and `row` is the state that a worker has registered for it.
         entry, row = entries.get(key), found.get(key)
         if entry is None and key in stored:
             listed.append(listed_stored(options.apply(stored[key]), present))
@@ -226,7 +227,10 @@ def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
 
 
 def stored_samples(store: Store) -> list[StoredSchedule]:
-    """Return, of the first stored schedules of each task, one that has further runs for each queue."""
+    """Return a sample of the stored schedules that have further runs: one for each task and queue.
+
+    Only the first schedules of each task are read.
+    """
     samples: dict[tuple[str, str], StoredSchedule] = {}
     after = ("", "")
     options = TaskOptions(store)

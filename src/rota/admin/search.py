@@ -35,7 +35,7 @@ from rota.tasks.redaction.values import Redactor
 MAX_SCANNED = 20_000
 """The most jobs that one call examines by state, queue and task."""
 MAX_FILTERED = 250_000
-"""The same if the store also tests their text or their owner."""
+"""The most jobs that one call examines if the store also tests their text or their owner."""
 MAX_LOADED = 2_000
 """The most jobs that one call loads, to test their time, error or arguments."""
 MAX_PAGE = 1_000
@@ -50,10 +50,13 @@ _CLOCK_SKEW: Micros = 5 * SECOND
 _MAX_ID_MILLIS = 2**48 - 1
 
 _FOLLOWERS = TextFilter((tuple("dependency "),))
-"""Passes the jobs that were cancelled because of a parent."""
+"""Passes the jobs that were cancelled because of a parent: it looks for the text "dependency ", as in their reason.
+
+A pattern is a tuple with an entry for each character.
+"""
 
 _Candidate = tuple[str, bool, int]
-"""An id, whether its job may match, and how many jobs were examined since the one before."""
+"""A job's id, whether the job may match, and how many jobs were examined since the previous candidate."""
 ArgsMatcher = Callable[[JobRow, str], bool]
 """Returns whether a job's arguments match the text of a search."""
 
@@ -195,6 +198,7 @@ class MatchCount(Struct, frozen=True):
 def args_contain(job: JobRow, text: str) -> bool:
     """Return whether a name or value in the job's arguments contains the text, in any case."""
     wanted = text.casefold()
+    # Without an escape sequence, the JSON text has every string as it is, and need not be decoded.
     if "\\" not in job.args:
         return wanted in job.args.casefold()
     try:
@@ -259,6 +263,7 @@ def count_jobs(
     """Count the matching jobs. A search by state, queue and task uses counters; any other is bounded like `search_jobs`."""
     began = store.vitals().now if now is None else now
     which = filter_of(search)
+    # Counters suffice if no field is set besides the states, the queue and the task.
     if before is None and search == Search(search.states, search.queue, search.task):
         jobs = sum(count.jobs for count in _counts(store, which.states) if _has_group(count, which))
         return MatchCount(jobs, 0, None, began)
@@ -271,7 +276,7 @@ def count_jobs(
 def count_by_state(
     store: Store, search: Search, seconds: float, *, now: Micros | None = None, redactor: Redactor | None = None
 ) -> tuple[Counter[str], bool]:
-    """Count the matching jobs for about that long. Also return whether those are all."""
+    """Count the matching jobs by state, for about `seconds`. Also return whether the count is complete."""
     counts: Counter[str] = Counter()
     before, deadline = None, monotonic() + seconds
     while True:
@@ -378,6 +383,7 @@ class _Scan:
         self._redactor = redactor or Redactor()
         self._oldest_first = check_flag("oldest_first", oldest_first)
         self._query = parse_query(search.query or "")
+        # The jobs whose ids the query names. If there are any, only they are examined.
         self._named = store.get(list(dict.fromkeys(self._query.ids))) if self._query.ids else []
         self._floor, self._ceiling = "", "g"  # every id sorts between these, since it is hexadecimal
         if now is None:  # ids do not follow a test clock
@@ -385,6 +391,7 @@ class _Scan:
                 self._floor = _first_id(search.since - _CLOCK_SKEW)
             if search.until is not None:
                 self._ceiling = _first_id(search.until + _CLOCK_SKEW)
+        # Start the scan at the near end of the time range, unless `before` is already past it.
         if oldest_first and self._floor:
             before = max(before or "", self._floor)
         elif not oldest_first and is_id(self._ceiling):
@@ -392,7 +399,9 @@ class _Scan:
         self.scanned = 0
         self._text = 0  # the characters of arguments loaded so far
         self.before = before
+        # The rows that were read while finding candidates, so that `_load` need not read them again.
         self._loaded: dict[str, JobRow] = {}
+        # The ids of the jobs that wait for the search's signal, or `None` if no such list is available.
         self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
         self._most = MAX_SCANNED
         self._candidates = _workflows(store, self._examine(before)) if search.workflow else self._examine(before)
@@ -427,13 +436,18 @@ class _Scan:
         return [] if self._has_secret_key() else self._select(self._load(ids))
 
     def has_more(self) -> bool:
-        """Return whether any job is left to examine. It consumes one, so call it last."""
+        """Return whether any job is left to examine. This consumes a candidate, so call it last."""
+        # If the last read went beyond the last yielded job, the rest of that read is still left.
         if self._last_read != self.before:
             return True
         return any(self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1))
 
     def _read(self, size: int) -> tuple[list[tuple[str, int]], list[str], bool]:
-        """Examine jobs until `size` pass the filter. Return the positions reached, the ids that pass, and if none is left."""
+        """Examine jobs until `size` of them pass the filter.
+
+        Returns three values: each candidate's id with the number of jobs examined for it, the ids that pass, and whether the
+        scan has reached its end.
+        """
         examined: list[tuple[str, int]] = []
         wanted: list[str] = []
         scanned = self.scanned
@@ -468,7 +482,10 @@ class _Scan:
                 yield step.last, False, left_out
 
     def _filtered(self, before: str | None) -> Iterator[ScanStep] | None:
-        """Let the store leave out the jobs that cannot match, unless an index has fewer or it has nothing to test."""
+        """Return a scan in which the store leaves out the jobs that cannot match.
+
+        Return `None` if ids, signal waits or a key select the jobs more cheaply, or if the store has nothing to test.
+        """
         search, store = self._search, extended(self._store)
         if self._named or self._awaiting is not None or search.key is not None or not implements(store, "scan_text"):
             return None
@@ -482,6 +499,7 @@ class _Scan:
         )
 
     def _unfiltered(self, before: str | None) -> Iterator[tuple[str, bool]]:
+        """Yield each candidate's id and whether it passes the filter, from the first source that suits the search."""
         if self._named or self._awaiting is not None:
             self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.given_key)}
             ids = [id for id in self._awaiting or self._loaded if self._is_past(id, before)]
@@ -558,7 +576,10 @@ class _Scan:
         return rows
 
     def _has_text(self, row: JobRow, error_type: str, has_terms: bool) -> bool:
-        """With `previews`, large arguments are loaded here, one job at a time."""
+        """Return whether the job matches the search's text and terms.
+
+        If the row is a preview, its whole arguments are loaded here, one job at a time.
+        """
         whole, text = whole_call(self._store, row), self._search.text
         self._text += len(whole.args) - len(row.args)
         if has_terms and not matches(self._query, whole, self._redactor.searchable(whole), error_type):
@@ -575,7 +596,7 @@ class _Scan:
 
 
 def is_retrying(store: Store, job: JobRow, error_type: str | None) -> bool:
-    """Return whether a job waits for a retry, or for that of a step. `error_type` is that of its last attempt."""
+    """Return whether a job waits for a retry, or for the retry of a step. `error_type` is that of its last attempt."""
     if job.state not in WAITING or not error_type:
         return False
     return job.attempt > 0 or any(each.outcome == "snoozed" for each in extended(store).last_attempts(job.id, 1)[0])
@@ -589,7 +610,10 @@ def _workflows(store: Store, candidates: Iterator[_Candidate]) -> Iterator[_Cand
 
 
 def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:
-    """Return the jobs that wait for the signal of a search, if it has one and one read of the waits finds them all."""
+    """Return the ids of the jobs that wait for the search's signal.
+
+    Return `None` if the search is not by signal, or if one read of the waits cannot find all those jobs.
+    """
     if not search.by_signal or not implements(store, "signal_waits"):
         return None
     read = waits()

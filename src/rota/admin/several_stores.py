@@ -32,8 +32,9 @@ def read_each(
 ) -> dict[str, T | RotaError]:
     """Call `read` with each name, in parallel, and return each result or error within `timeout` seconds.
 
-    A store that does not exist is an error, because a mistyped URL would otherwise look like an idle store. While a read that
-    missed its deadline goes on, later ones with its `purpose` fail at once, so a hung store collects no threads.
+    A store that does not exist is an error, because a mistyped URL would otherwise look like an idle store. A read that missed
+    its deadline keeps running. Until it ends, later reads of that app with the same `purpose` fail at once, so that threads do
+    not pile up on a hung store.
     """
     deadline = monotonic() + timeout
     reads = {}
@@ -42,6 +43,7 @@ def read_each(
         if late is None or not late.is_alive():
             reads[name] = _Read(app, name, read)
             reads[name].start()
+    # Every store starts with a timeout as its result. A read that ends in time replaces it.
     results: dict[str, T | RotaError] = {
         name: StoreUnavailable(f"the store gave no reply within {timeout:g} s") for name in apps
     }

@@ -45,7 +45,8 @@ def fetch_stack(store: Store, id: str, timeout: float, clock: Callable[[], Micro
         if job.state is not State.RUNNING or job.worker is None:
             raise MoveRefused(f"job {id} is {job.state}, and only a running job has a stack: see its attempts")
         now, last = stacks.last_request(table, job.worker, clock())
-        # A worker has one request at a time. A request for another job is replaced only after it has had its turn.
+        # A worker holds one request at a time. Send ours if the worker has none, or has a different one. A request
+        # for another job is replaced only after it has had its turn.
         if last is None or (last != ours and (last.job == id or now - last.at >= _TURN)):
             at = now if last is None else max(now, last.at + 1)
             ours = stacks.StackRequest(job.worker, id, at)

@@ -116,6 +116,7 @@ def ask(app: App, request: WorkerRequest, name: str) -> Asked:
         raise
     if request is WorkerRequest.RESUME:  # a worker that takes no requests is never quiet
         resumed = [each for each in addressed if each.id in stored]
+        # A resume that reaches no worker is an error only if it named a worker.
         return Asked(request, resumed, [] if name == EVERY or resumed else addressed)
     unable = [each for each in addressed if each.crashed or not each.takes_requests]
     # A worker for which nothing was stored is stopping or has just left, which is as good as obeying.
@@ -166,10 +167,13 @@ def _is_pending(store: Store, worker: WorkerRow, request: WorkerRequest, now: Mi
     if worker.lease_until <= now:
         raise RotaError(f"worker {worker.name} has lost its lease, so it may not have obeyed: check its process")
     # A later request to stop also fulfils one to be quiet.
+    # Any other later request has replaced ours, so the worker will never obey it.
     if worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP):
         raise RotaError(f"worker {worker.name} has since got the request {worker.request!r}: see rota audit")
     if request is WorkerRequest.RESUME:
         return worker.quiet
+    # A worker that must stop is pending for as long as it is listed. A worker that must be quiet is pending while it still
+    # claims jobs or has a running job.
     if request is WorkerRequest.STOP or worker.claims:
         return True
     return bool(previews(store).find(Filter((State.RUNNING,), worker=worker.claims_as), 1))

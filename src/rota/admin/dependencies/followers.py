@@ -31,7 +31,7 @@ _MAX_CASCADE = 1_000
 _DEAD = (None, State.FAILED, State.CANCELLED)
 
 Commit = Callable[[Callable[[], list[Changed]], Collection[State], Container[str]], list[Changed]]
-"""Runs a transaction. It also receives the states to which that is restricted, and the ids that are followers."""
+"""Runs a transaction. Its arguments are the transaction, the states that it may change, and the ids of the followers."""
 
 
 class Stranded(Struct, frozen=True):
@@ -40,7 +40,7 @@ class Stranded(Struct, frozen=True):
     jobs: int = 0
     """How many there are, through all levels."""
     first: Sequence[str] = ()
-    """The ids of those that were cancelled directly because of a retried job, if they are known."""
+    """The ids of the followers that were cancelled directly because of a retried job, if they are known."""
     blocked_by: Sequence[str] = ()
     """The ids of the parents that cancelled revived followers again."""
 
@@ -92,8 +92,8 @@ def retry_with_followers(
 
     Jobs are retried in `retry_order`, because a job that is retried while a parent is still cancelled would be cancelled again.
     The followers of a debounced job are retried even if a later call has taken its place: they then wait for that call's job.
-    If `only` is given, those of `ids` that are in other states are left unchanged, and so are their followers. The other
-    options apply to `ids`, not to the followers.
+    If `only` is given, a job of `ids` that is in another state is left unchanged, together with its followers. `fresh`,
+    `from_step` and `keep_signals` apply to `ids`, not to the followers.
     """
     check_from_step(from_step, fresh, keep_signals)
     if from_step is not None:
@@ -101,6 +101,7 @@ def retry_with_followers(
     if fresh:
         extended(store, needs="retry_fresh")
     _settle(store, now)
+    # `causes` has an entry for each follower that was found. A job without an entry is one of the given `ids`.
     edges, causes = cancelled_followers(store, ids)
     results = {id: Changed(id, None, None) for id in ids}
     batch: dict[str, bool] = {}  # by id, whether the job has a key, for which its retry may be refused
@@ -139,6 +140,7 @@ def retry_with_followers(
         # The options apply to a whole batch, so with them the given jobs and the followers cannot share one.
         has_options = fresh or from_step is not None
         is_other_kind = bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        # The retry of a parent with a key may be refused. If that parent is in the batch, commit it first to find out.
         cause_may_be_refused = cause is not None and batch.get(cause)
         if len(batch) == BATCH_SIZE or (has_options and is_other_kind) or cause_may_be_refused:
             flush()
@@ -154,11 +156,12 @@ def cancelled_followers(
 ) -> tuple[dict[str, list[str]], dict[str, str]]:
     """Find the jobs that were cancelled because of these, through all levels.
 
-    Returns the cancelled followers of each job, given or found, and the parent that cancelled each one that was found. Stops
-    once `most` followers have been read.
+    Returns two mappings. `edges` has the cancelled followers of each job, whether that job was given or found. `causes` has,
+    for each job that was found, the parent that cancelled it. The search stops once `most` followers have been read.
     """
     edges: dict[str, list[str]] = {id: [] for id in ids}
     causes: dict[str, str] = {}
+    # For each follower that has been read, the parent that cancelled it, or `None` if no parent did.
     blamed: dict[str, str | None] = {}
     level = [id for id in edges if is_id(id)]
     while level:
@@ -180,7 +183,7 @@ def cancelled_followers(
 
 
 def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
-    """Return the followers that are cancelled after these jobs were retried, with these of their followers."""
+    """Return the followers that are cancelled after a retry. `revived` has the followers that were retried too."""
     retried = list(retried)
     again = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
     if followers_again := cancelled_again(store, revived):
@@ -198,7 +201,7 @@ def warn_of_stranded(store: Store, retried: Iterable[Changed], revived: Iterable
 
 
 def find_stranded(store: Store, rows: Iterable[JobRow]) -> list[str]:
-    """Return the ids of those of these jobs that were cancelled because of a parent which has been retried since."""
+    """Return the ids of the jobs in `rows` that were cancelled because of a parent which has been retried since."""
     causes = {row.id: parent for row in rows if (parent := cancelled_by(row))}
     states = {row.id: row.state for row in _rows(store, set(causes.values()))}
     for pruned in set(causes.values()) - states.keys():
@@ -225,6 +228,7 @@ def cancelled_again(store: Store, changed: Iterable[Changed]) -> dict[str, str]:
 
 
 def _blocked(again: dict[str, str]) -> Stranded:
+    """Describe the jobs that were cancelled again. `again` has each job's parent. Only the first causes are named."""
     return Stranded(len(again), blocked_by=sorted({parent for parent in again.values() if parent not in again}))
 
 
@@ -241,6 +245,7 @@ def _settle(store: Store, now: Micros | None) -> None:
     deadline = monotonic() + _SETTLE_SECONDS
     while supports(store, Feature.WORKFLOWS) and monotonic() < deadline:
         promoted = store.promote(BATCH_SIZE, now)
+        # Go on only if this round has handled links between jobs, and more work is due at once.
         if not promoted.settled or promoted.next_in != 0:
             return
 

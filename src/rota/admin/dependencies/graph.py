@@ -67,7 +67,10 @@ class _Side:
 
 
 _Neighbours = Callable[[str], tuple[dict[str, State | None], bool]]
-"""Returns the jobs next to one, with their outcomes if links record them, and whether there may be more."""
+"""Given a job's id, returns its parents or its followers, and whether there may be more.
+
+Each id comes with the job's outcome if the link records one, and otherwise with `None`.
+"""
 
 
 def graph_of(store: Store, job: JobRow) -> Graph | None:
@@ -89,6 +92,7 @@ def graph_of(store: Store, job: JobRow) -> Graph | None:
     if len(up.members) == len(down.members) == 1:
         return None
     above = _rows(up, job.id)
+    # If the parents were read only in part, show them as one node, with the store's exact counts.
     if above and not up.partial.isdisjoint(up.edges[job.id]) and (counts := flows.waiting([job.id]).get(job.id)):
         above[0] = [Node(_by_urgency([each for node in above[0] for each in node.members]), counts)]
     rows = [*reversed(above), [_node([centre], set())], *_rows(down, job.id)]
@@ -113,6 +117,7 @@ def _explore(store: Store, centre: Member, neighbours: _Neighbours, skipped: set
             sampled |= more
             side.edges[member.id] = [id for id in near if id not in skipped and id != centre.id]
             found |= {id: near[id] for id in side.edges[member.id] if id not in side.members}
+        # The last pass adds no level. It only finds the edges of the outermost level, and whether more jobs lie beyond.
         if depth == DEPTH or not found:
             side.cut |= bool(found)
             break
@@ -124,6 +129,7 @@ def _explore(store: Store, centre: Member, neighbours: _Neighbours, skipped: set
             if id in rows:
                 level.append(Member(id, rows[id].state, rows[id]))
             else:
+                # The job is no longer stored, so only its link can tell its outcome.
                 level.append(Member(id, found[id] or State.CANCELLED, None))
         side.members |= {member.id: member for member in level}
         if sampled:

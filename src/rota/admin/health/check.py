@@ -103,9 +103,11 @@ def check(
     counts = unfinished_counts(store, current) if counts is None else counts
     pauses = store.pauses()
     lock = extended(store).sealed()
+    # A wait counts from the last resume. The resume times are read only if a wait could be reported.
     if max_wait.by_queue or any(current - count.oldest >= STARTUP_GRACE for count in due_counts(counts, current)):
         counts = since_resume(counts, resume_times(store, pauses, current))
     schedules, declared, queues = _read_schedules(store, registry, workers, max_wait, now, current, long_lived=long_lived)
+    # The due times of the jobs that open transactions have locked, by queue and task.
     locked: dict[tuple[str, str], list[Micros]] = {}
     late = [count for count in due_counts(counts, current) if max_wait.is_exceeded(count.queue, current - count.oldest)]
     if late:
@@ -160,6 +162,7 @@ def _read_schedules(
         declared -= {
             (task, name) for task, name in unseen if new_schedule(task, registry.entries[task, name].cron, "", current).ended
         }
+    # An overdue schedule is judged by its queue's wait limit. Without the app's code, the task's stored defaults name it.
     if max_wait.by_queue:
         for row in schedules:
             if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
@@ -178,7 +181,7 @@ def check_jobs(
 ) -> list[Problem]:
     """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options.
 
-    With the app's retention in `ages`, it also counts the jobs that are far past that.
+    `ages` is the app's retention. If it is given, the finished jobs that are far past their retention are reported too.
     """
     current = store.vitals().now if now is None else now
     counts = unfinished_counts(store, now) if counts is None else counts

@@ -42,5 +42,5 @@ class WaitLimits(Struct, frozen=True):
         return (limit := self.of(queue)) is not None and waited > limit
 
     def without_worker(self, queue: str) -> Micros:
-        """Return how long the queue's due work may lack a worker. Only a limit that names the queue extends that."""
+        """Return how long the queue's due work may lack a worker. Only a limit that names the queue extends the grace."""
         return max(STARTUP_GRACE, self.by_queue.get(queue, 0))

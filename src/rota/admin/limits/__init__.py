@@ -38,8 +38,9 @@ def list_limits(
 ) -> list[LimitStatus]:
     """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first.
 
-    With `costs`, by limit name, each status is that for a job with those costs. Of the keys that have a size of their own, the
-    first `idle` are also listed if no partition is stored for them. `None` means all.
+    `costs` has a cost by limit name. If it is given, each status is the status for a job with those costs. A key may have a
+    size of its own but no stored partition. Such keys are listed too, as far as they are among the first `idle` sized keys.
+    `idle=None` lists them all.
     """
     declared: Mapping[str, Declared] = {} if registry is None else registry.declared()
     overrides = store.overrides()
@@ -49,6 +50,7 @@ def list_limits(
         if each.size is not None and not any((each.name, key) in own for key in spellings(each.key)):
             own[each.name, each.key] = _read_stored(each.size)
             known.append(LimitRow(each.name, each.key, 0, 0))
+    # A limit without a stored partition gets an empty row, so that it is listed too.
     known += [LimitRow(name, "", 0, 0) for name in sorted({*declared, *overrides}.difference(row.name for row in known))]
     current = store.vitals().now if now is None else now
     return [
@@ -131,6 +133,7 @@ def change_key_size(
     check_name("limit", name)
     is_listed = typed in in_use or (typed.isprintable() and extended(store).find_key_sizes([(name, typed)]))
     key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))  # a long key is listed cut
+    # `had_one` is false only when a size is cleared that was never set, so that nothing changes.
     had_one = size is not None or extended(store).find_key_sizes([(name, key)])
     stored = set_size(store, registry, name, size, now, key)
     is_hidden = redactor.hides_keys(name)

@@ -44,6 +44,7 @@ def check_message(store: Store, id: str, name: str, value: str | None = None, me
     ]
     if not waits:
         return SignalCheck(warning=not_awaited(flows, id, links, "message", name))
+    # The message would not reach the last wait if that wait has ended, or if an unread message is ahead of it.
     if read_signal(flows, id, waits[-1].name) is not None or flows.links(id, 1, inbox_name(name)):
         return SignalCheck()
     expected = expected_types(flows, links).get(split_name(waits[-1].name)[0])

@@ -42,6 +42,7 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
     links = flows.steps(id) if is_id(id) else []
     if any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links):
         expected = expected_types(flows, links).get(name)
+        # Each timeout starts a new wait, which is numbered by the timeouts before it. Look at the last wait and the next one.
         last = max((timeouts_before(link.name) for link in links if split_name(link.name) == (name, SIGNAL)), default=0)
         found = (read_signal(flows, id, wait_name(name, timeouts)) for timeouts in (last, last + 1))
         is_repeat = any(each and each.outcome is State.SUCCEEDED for each in found)
@@ -50,8 +51,12 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
 
 
 def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str | None:
-    """Return the warning for a signal or a message for which the job has no wait of its own, unless `wait_any` names it."""
+    """Return the warning for a signal or a message that the job does not wait for.
+
+    `kind` is "signal" or "message". There is no warning if only a `wait_any` of the job lists the name.
+    """
     waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
+    # Whether the job has a plain wait for this name. The caller found none of this `kind`, so it is of the other kind.
     other = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
     if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
         return None
@@ -80,6 +85,9 @@ def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str,
 
 
 def was_late(store: Store, id: str, name: str, check: SignalCheck) -> bool:
-    """Given a signal for which `signal` returned false, and its check, return whether it is stored for a next wait."""
+    """Return whether a signal came too late for its wait, and is stored for the job's next wait.
+
+    Call this after `signal` has returned false. `check` is the result of `check_signal` for that signal.
+    """
     first = read_signal(extended(previews(store)), id, wait_name(name))
     return not check.is_repeat and first is not None and first.outcome is not State.SUCCEEDED

@@ -36,7 +36,11 @@ def check_step(store: Store, ids: Sequence[str], step: str, only: Collection[Sta
 def _retry(
     store: ExtendedStore, id: str, step: str, now: Micros | None, only: Collection[State], keep_signals: bool
 ) -> Changed:
-    """A job saves steps and items only while it runs, so what was read holds unless it has been claimed since."""
+    """Retry one job from the step.
+
+    A job saves steps and items only while it runs, so the plan stays valid unless the job is claimed meanwhile. In that case
+    the store returns `None`, and the loop reads the job again.
+    """
     retry = store.retry_keeping_signals if keep_signals else store.retry_from
     while rows := store.get([id]):
         if not _is_eligible(job := rows[0], only):

@@ -22,7 +22,10 @@ class RetryPlan(Struct, frozen=True):
     job: JobRow
     step: str
     again: list[SavedStep]
-    """The steps that are forgotten. Like any retry, it also drops an earlier signal that was rejected or timed out uncaught."""
+    """The steps that are forgotten.
+
+    Like any retry, this retry also forgets an earlier signal that was rejected, or whose timeout the task did not catch.
+    """
     kept: list[SavedStep]
     repaired: list[SavedStep]
     """The kept gathers whose unsuccessful jobs are retried."""
@@ -74,6 +77,7 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     for link in saved_links:
         saved = describe(flows, link)
         signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
+        # The failed attempts of one step are listed as one entry.
         is_already_listed = saved.kind == "attempt" and bool(again) and again[-1].name == saved.name
         if is_already_listed or saved.kind == "warning":
             continue
@@ -82,8 +86,10 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
         else:
             kept.append(saved)
     once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}
+    # A kept gather does not retry its jobs if they run at most once, or if the task has caught the gather's error.
     settled = once | {link.name.removesuffix(CAUGHT) for link in links if link.name.endswith(CAUGHT)}
     repaired = [step for step in kept if job.state.final and step.jobs and step.jobs.failed and step.name not in settled]
+    # Plan a retry that keeps signals, only to learn which waits are affected. Then list the waits that got their signal.
     moves = restart(job.claim, forgotten(links, step), (), keep_signals=True).signals
     found = (read_signal(flows, job.id, name) for name, _ in moves)
     signals = list(dict.fromkeys(split_name(each.name)[0] for each in found if each and each.outcome is State.SUCCEEDED))

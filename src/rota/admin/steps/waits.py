@@ -71,17 +71,19 @@ def _logged_warnings(store: Store, job: JobRow) -> list[str]:
 
 def expected_types(store: Store, links: Iterable[Link]) -> dict[str, SignalType]:
     """Return the type of each signal according to its last mark. A mark that describes no type withdraws the earlier ones."""
+    # The names of a signal's marks differ in a number. Sorting by length first puts the numbers in numeric order.
     marks = sorted(
         (link for link in links if split_name(link.name)[1] == EXPECTS), key=lambda link: (len(link.name), link.name)
     )
-    last = {split_name(link.name)[0]: link for link in marks}  # a longer name has a higher number
+    last = {split_name(link.name)[0]: link for link in marks}
     return {name: kind for name, link in last.items() if (kind := read_type(whole_result(store, link))) is not None}
 
 
 def parents_of(store: Store, job: JobRow) -> tuple[Waiting | None, list[Link], Link | None]:
-    """Return the counts of the job's parents, its first links to them, and its link to its predecessor in its sequence."""
+    """Return the counts of the job's parents, the first links to those parents, and the link to the job's predecessor."""
     flows = extended(previews(store))
     links = flows.links(job.id, _MAX_LINKS, AFTER)
+    # Among the `AFTER` links, link 0 leads to the predecessor, and links from 1 up lead to the parents.
     predecessor = links.pop(0) if links and links[0].n == 0 else None
     counts = flows.waiting([job.id], AFTER).get(job.id) if links else None
     if counts is not None and predecessor is not None:
@@ -121,6 +123,7 @@ def _sleep(job: JobRow, steps: list[SavedStep], now: Micros) -> Wait | None:
 def _wait_for_jobs(store: Store, job: JobRow, steps: list[SavedStep]) -> Wait:
     """Return the wait for the job's parents or, if none is unfinished, for the jobs of its first unfinished step."""
     counts, links, predecessor = parents_of(store, job)
+    # The first parent that had to succeed and did not.
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
     name = None
     if counts is None or not counts.open:

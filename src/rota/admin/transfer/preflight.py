@@ -35,6 +35,7 @@ def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
         source.file is not None and target.file is not None and source.file.samefile(target.file)
     ):
         raise ConfigError(f"source and target are both {source.location}: name another store to move to")
+    # A lock's `leaving` is true in the source of a transfer and false in its target. `done` marks a complete transfer.
     outgoing, incoming = source.store.sealed(), target.store.sealed()
     if outgoing is None:
         if incoming is not None:
@@ -45,9 +46,11 @@ def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
         return None
     if not outgoing.leaving:
         raise StoreError(f"nothing can be moved from {source.location} yet: {outgoing.words}")
+    # Both stores have the lock of one transfer, so that transfer resumes.
     if incoming is not None and incoming.id == outgoing.id:
         check_distinct(target, outgoing)
         return outgoing
+    # Only the source is locked: the transfer was interrupted before it locked the target, or it is complete.
     if incoming is None and outgoing.target == target.location:
         if not outgoing.done:
             _check_empty(source, target)

@@ -18,7 +18,9 @@ def copy_series(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
     origin, destination = series_table(source.store), series_table(target.store)
     if origin is None or destination is None or not _has_rows(origin):
         return
-    for page in _pages(destination):  # its index goes last, so that a resumed transfer still finds the rest
+    # Clear the target first: loading no rows only deletes. The index goes last, so that a resumed transfer still
+    # finds the remaining series.
+    for page in _pages(destination):
         destination.load(lock.id, page, [])
     for page in _pages(origin):
         destination.load(lock.id, page, origin.read(page)[1])

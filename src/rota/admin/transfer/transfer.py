@@ -147,6 +147,7 @@ def _acquire_locks(source: Endpoint, target: Endpoint) -> TransferLock:
     if lock is not None:
         last_run = int(lock.run[:4] or 0)  # `_run_id` puts the number first
         return _take_over(source, target, replace(lock, run=_run_id(last_run + 1)))
+    # The source's lock has `leaving=True`. The target gets the same lock with `leaving=False`.
     wanted = TransferLock(new_id(), source.location, target.location, source.store.vitals().now, leaving=True, run=_run_id(1))
     try:
         source.store.seal(wanted)
@@ -166,7 +167,10 @@ def _run_id(number: int) -> str:
 
 
 def _release_lock(endpoint: Endpoint, lock: TransferLock) -> None:
-    """Remove exactly this lock if it is set. The error may have come before it was set, or in place of the reply."""
+    """Remove exactly this lock if it is set.
+
+    The caller cannot know whether it is: the error may have come before the lock was set, or in place of the store's reply.
+    """
     with suppress(StoreError):  # the error to report is the one that stopped the transfer
         if endpoint.store.sealed() == lock:  # otherwise unsealing would wait for the same transactions again
             endpoint.store.unseal(lock)
@@ -191,7 +195,7 @@ def _take_over(source: Endpoint, target: Endpoint, lock: TransferLock) -> Transf
 
 
 def _prepare(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
-    """Copy task defaults, pauses and limit overrides, then lock the target. Its lock marks this step as done."""
+    """Copy task defaults, pauses and limit overrides, then lock the target. The target's lock marks this step as done."""
     check_lock_held(source, lock)  # otherwise this could change a target that is already in use
     target.store.declare(source.store.declarations())
     existing = {each.queue: each for each in target.store.pauses()}
@@ -277,4 +281,5 @@ def _copy_dead_workers(source: Endpoint, target: Endpoint) -> None:
     needed = {each.worker for each in target.store.unfinished()} - {worker.id for worker in target.store.workers()}
     for worker in source.store.workers():
         if worker.id in needed:
+            # Join at the time of the worker's last heartbeat, so that its lease is expired in the target too.
             target.store.join(worker, now=worker.lease_until - worker.lease)

@@ -180,6 +180,7 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
 
 
 def _encoded(exported: ExportedJob) -> bytes:
+    """Encode a job for the checksum, without the details in which a correct copy may differ from its original."""
     if exported.job.waits == 0:  # stores differ in whether they keep a count of zero
         exported = replace(exported, job=replace(exported.job, waits=None))
     if exported.kept:  # a custom store need not have them

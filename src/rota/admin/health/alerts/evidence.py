@@ -31,17 +31,17 @@ class Evidence(Struct, frozen=True):
     now: Micros
     problems: Sequence[Problem]
     counts: Sequence[Count]
-    """Of the unfinished jobs."""
+    """The counts of the unfinished jobs."""
     live: Sequence[WorkerRow]
     paused: Collection[str]
     locked: bool
     """Whether a transfer has locked the store."""
     halted: Container[str]
-    """Those of the alerts' jobs that still halt their sequence."""
+    """The ids of the jobs that an alert names and that still halt their sequence."""
     overdue: Container[str]
     """The tasks that have an overdue stored schedule."""
     idle: Container[str]
-    """Those of the alerts' tasks that have had no job to show that their outage has ended."""
+    """The tasks that an alert names and that have had no job since to show that their outage has ended."""
 
 
 def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
@@ -78,7 +78,7 @@ def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
             | ProblemKind.STUCK_QUEUE
             | ProblemKind.BACKLOG
         ):
-            # These show only while a worker tries the jobs.
+            # These problems show only while a worker tries the jobs. If no worker can run the due jobs, nothing is known.
             grace = GRACE if finding.name == ProblemKind.STUCK_QUEUE else 0
             workers = [worker for worker in live if now - worker.started_at >= grace]
             return bool(due) and not any(able_workers(each.queue, each.task, workers, now) for each in due)
@@ -87,7 +87,10 @@ def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
 
 
 def unjudged(store: Store, findings: Sequence[Finding], problems: Sequence[Problem], now: Micros | None) -> list[Finding]:
-    """Return those of an earlier round's findings whose problem may still exist. Reads nothing if all were found again."""
+    """Return the findings of an earlier round whose problem may still exist, although the check did not report it.
+
+    Reads nothing if the check found all of them again.
+    """
     found = {(each.identity, each.severity) for each in problems}
     if not (missing := [each for each in findings if (each.identity, each.severity) not in found]):
         return []

@@ -59,6 +59,7 @@ def compose_test(host: str, dashboard: str | None) -> Message:
 
 def _subject(finding: Finding) -> str:
     named = [f"{kind} {name}" for kind, name in (("task", finding.task), ("queue", finding.queue)) if name]
+    # The replacement adds a zero-width space after each match, so that chat services do not treat it as markup.
     return _MARKUP.sub("\\g<0>\u200b", one_line(", ".join(named)))
 
 

@@ -13,7 +13,7 @@ from rota.admin.health.problems.kinds import Problem, Severity
 MAX_UNDELIVERED = 20
 """The most messages that are kept for one target."""
 RETRY_FOR: Micros = 24 * 3600 * SECOND
-"""How long a message is kept, so that one that a target always rejects does not block the later ones forever."""
+"""How long an undelivered message is kept. A message that a target always rejects must not block later ones forever."""
 _UNAVAILABLE = "unavailable"
 
 
@@ -42,6 +42,7 @@ class Finding(Struct, frozen=True):
     @property
     def queue(self) -> str:
         """The queue that it concerns, or an empty string."""
+        # `identity` is the name, queue, task and subject. That of an unavailable store has only a name, hence the slice.
         return "".join(self.identity[1:2])
 
     @property
@@ -56,7 +57,10 @@ class Alert(Struct, frozen=True):
     finding: Finding
     since: Micros
     present: Micros = 0
-    """The sum of the rounds that found it again. A short gap does not reset it, so an intermittent problem adds up."""
+    """How long the problem has been present, summed over the rounds that found it again.
+
+    A short gap does not reset the sum, so an intermittent problem adds up.
+    """
     gone_at: Micros | None = None
     absent: Micros = 0
     announced: Severity | None = None
@@ -86,10 +90,11 @@ def evaluate(
 ) -> tuple[AlertState, Changes | None]:
     """Return the state after a round, and the message to send, if any.
 
-    `found` has the problems of each store, or `None` if it is unavailable. That is a problem itself, and the store's other
-    alerts stay as they are. So do those whose finding is `unjudged`. An alert is announced once, and once more if it turns from
-    a warning into an outage.
+    `found` has the problems of each store, or `None` if the store is unavailable. An unavailable store is a problem itself, and
+    its other alerts stay as they are. An alert whose finding is in `unjudged` stays open too. An alert is announced once, and
+    once more if it turns from a warning into an outage.
     """
+    # The time that this round adds to an alert's `present` or `absent`.
     step = min(max(0, now - state.at), policy.max_step)
     findings = _findings(found, policy.severity)
     known = {(alert.finding.store, alert.finding.identity): alert for alert in state.alerts if alert.finding.store in found}
@@ -101,6 +106,7 @@ def evaluate(
             alert = replace(alert, announced=finding.severity)
             firing.append(alert)
         kept.append(alert)
+    # The known alerts that this round did not find are resolved once they have been absent for `policy.hold`.
     for key, alert in known.items():
         if key in findings:
             continue
@@ -121,7 +127,10 @@ def evaluate(
 
 
 def split(changes: Changes, most: int, fits: Callable[[Changes], bool]) -> tuple[Changes, Changes | None]:
-    """Return a message of the first problems, as many as fit but at least one, and the rest, if any."""
+    """Split the changes into a first message and the rest, which is `None` if nothing is left.
+
+    The message has as many problems as fit, up to `most`, and always at least one.
+    """
 
     def cut(number: int) -> tuple[Changes, Changes]:
         resolved = max(0, number - len(changes.firing))

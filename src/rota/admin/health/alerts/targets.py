@@ -42,15 +42,19 @@ _INCIDENT_KEYS = {
 }
 """The URL schemes of services that keep incidents, and the attribute of each plugin that identifies an incident."""
 _CLOSED_BY_ALIAS = {"jira": "JIRA_API_LOOKUP", "opsgenie": "OPSGENIE_API_LOOKUP"}
-"""Their plugins close only what the same process opened, and otherwise report success without a request.
+"""The services whose incidents Rota closes with a request of its own.
 
-Each value names the table of API addresses in the plugin's module.
+Their plugins close only the incidents that the same process opened, and otherwise report success without a request. Each value
+names the table of API addresses in the plugin's module.
 """
 _NEVER_RESOLVED = ("betterstack", "github", "spike", "taskade", "vikunja", "xmatters")
 """The plugins that open an incident, an issue or a task with every message, and cannot close one."""
 _RESOLVING_ACTIONS = ("map", "resolve", "recovery", "close", "delete")
 _PRIORITIES = {"failure": 1, "warning": 3}
-"""Those of Opsgenie and Jira, where P1 is the highest. Apprise's names for them are in the reverse order."""
+"""The priority of each kind of message in Opsgenie and Jira, where P1 is the highest.
+
+Apprise's names for these priorities are in the reverse order.
+"""
 _USABLE_LENGTH = 0.8
 """The share of a service's length limit that a message may fill. The rest is for the service's own escaping."""
 _UNRECOGNISED_PING = re.compile(rb'OK \((not found|rate limited)\)|\s*\{\s*"ok"\s*:\s*false')
@@ -90,7 +94,7 @@ class Target:
         self.is_pager = only_opens or self._scheme in _INCIDENT_KEYS
         """Whether the service keeps incidents, so that it needs a message of its own for each problem."""
         self.resolves = not only_opens
-        """Whether it may get the end of a problem. Otherwise that message would open a second incident."""
+        """Whether the service is told that a problem has ended. If it cannot resolve, that would open a second incident."""
         self._sets_priority = self._scheme in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
         if self._scheme in _INCIDENT_KEYS:
             require(service, _INCIDENT_KEYS[self._scheme], "action", library="Apprise", purpose="merge and resolve incidents")

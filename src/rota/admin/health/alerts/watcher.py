@@ -137,7 +137,7 @@ class Watcher(Generic[A]):
         if self._ping is None:
             return
         if any(self._saved.undelivered.values()):
-            # The switch is then the only way left to reach someone.
+            # The dead man's switch is then the only way left to reach someone: a missing ping raises its alarm.
             log.warning("skipping the ping until all messages are delivered")
             return
         try:

@@ -67,7 +67,7 @@ def stranded_jobs(store: Store, cancelled: list[JobRow] | None = None) -> list[J
 
 
 def stuck_sequences(store: Store, retrying: Sequence[JobRow]) -> list[Problem]:
-    """Report the sequences that wait for a halted job, or for one of these."""
+    """Report the sequences that wait for a halted job, or for one of the `retrying` jobs."""
     ids = extended(store).blocking_halted(MAX_ONE_BY_ONE + 1)
     halted = previews(store).get(ids[:MAX_ONE_BY_ONE]) if ids else []
     found = [stuck_sequence(head) for jobs in (retrying, halted) for head in _sequence_heads(store, jobs)]
@@ -77,7 +77,7 @@ def stuck_sequences(store: Store, retrying: Sequence[JobRow]) -> list[Problem]:
 
 
 def _sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
-    """Return those of these jobs for which the next job of their sequence waits."""
+    """Return each of the jobs that keeps the next job of its sequence waiting."""
     candidates = [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)]
     heads = []
     for job in candidates[:MAX_ONE_BY_ONE]:

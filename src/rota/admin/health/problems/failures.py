@@ -1,4 +1,9 @@
-"""`failing`, `expiring` and `crashing`: tasks whose jobs do not succeed, judged by how they usually do."""
+"""`failing`, `expiring` and `crashing`: tasks whose jobs do not succeed, compared with their usual failure rates.
+
+Three sources are combined, because each has gaps. The history has sums by minute, but may lag or be switched off. The retained
+jobs are the finished jobs that have not been pruned yet. A task's `Streak` records its last success and its latest failures,
+even after those jobs were pruned.
+"""
 
 from __future__ import annotations
 
@@ -42,17 +47,23 @@ USUAL_LOOKBACK: Micros = 86_400 * SECOND
 _IN_A_ROW = 3
 """How many jobs must have failed since a task's last success. A rare task's one failure is no outage."""
 _ABANDONED_IN_A_ROW = 10
-"""The same if `Abandon` is needed to reach the number: it is a decision about one job's input."""
+"""The number that replaces `_IN_A_ROW` when jobs that raised `Abandon` are counted too.
+
+`Abandon` is a decision about one job's input, so it is weaker evidence of an outage.
+"""
 _MIN_FAILURES = 5
-"""How many failures make a share."""
+"""The fewest failures from which a share of failed jobs is judged."""
 _MIN_JOBS = 20
-"""How many jobs make a usual rate, or let the last 15 minutes stand for themselves."""
+"""The fewest jobs from which a usual rate is computed, or from which the last 15 minutes are judged alone."""
 _DEVIATIONS = 4
-"""By how many standard deviations failures must exceed their usual number. A watcher tries its luck at every round."""
+"""By how many standard deviations failures must exceed their usual number.
+
+The number is high because a watcher repeats the test in every round, and each test could be a false alarm.
+"""
 _ABANDON = "rota.signals.Abandon"
 """The error type under which `Abandon` is stored."""
 RETRY = "rota.signals.Retry"
-"""The same for `Retry`. A job that waits after it is polling, and has not failed."""
+"""The error type under which `Retry` is stored. A job that waits after `Retry` is polling, and has not failed."""
 
 MAX_EXAMINED = 500
 """The most finished jobs of one state that are examined."""
@@ -84,7 +95,7 @@ class Usual(Struct, frozen=True):
 
 
 WORST_USUAL = Usual(0.5, 0.5)
-"""It is never usual that most work fails, however long that has lasted."""
+"""The highest rates that count as usual. A task whose work mostly fails is failing, however long that has lasted."""
 
 
 class TaskHealth(Struct, frozen=True):
@@ -92,9 +103,9 @@ class TaskHealth(Struct, frozen=True):
 
     task: str
     failed: Sequence[FailedJob]
-    """Latest first: its retained jobs, and the pruned ones that its streak has."""
+    """The failed jobs, latest first: the retained jobs, and the pruned jobs that the task's streak records."""
     retrying: Sequence[FailedJob]
-    """The jobs that wait for a retry, and those that have left it to a debounced successor."""
+    """The jobs that wait for a retry, and the debounced jobs that were superseded before their retry."""
     last_success: Micros
     """As `last_success` returns it."""
     periods: Sequence[Period]
@@ -127,9 +138,10 @@ class TaskHealth(Struct, frozen=True):
 def last_success(streak: Streak | None, total: Activity, retained: Micros, retained_since: Micros, now: Micros) -> Micros:
     """Return the latest time at which a task may have succeeded.
 
-    `total` is its history, and `retained` its last success among the retained jobs, which are complete from `retained_since`.
-    They fill in for a streak that lags, and for workers that record none.
+    `total` is the task's history. `retained` is its last success among the retained jobs, which are complete from
+    `retained_since`. The history and the retained jobs fill in for a streak that lags, and for workers that record no streak.
     """
+    # A success before `known_since` would have left no trace, so the task may have succeeded as late as that.
     known_since = now - RETENTION[HOUR] if total.errors or total.expired else retained_since
     if streak is not None:
         # A streak is dated to the second, by a worker's estimate of the store's clock.
@@ -145,6 +157,7 @@ def usual_rates(total: Activity, points: Sequence[Activity]) -> Usual:
     """
     succeeded, failed, errors = total.succeeded, total.failed, total.errors
     jobs, attempts = [], []
+    # Go back in time by subtracting one point after another from the total, and note the rates before each point.
     for point in reversed(points):
         succeeded, failed, errors = succeeded - point.succeeded, failed - point.failed, errors - point.errors
         if succeeded >= _MIN_JOBS:
@@ -157,6 +170,7 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
     """Return whether the task's work is not being done. It counts jobs, not attempts, so one job's retries are no outage."""
     in_a_row = health.unrecovered
     enough = _without_abandons(in_a_row) >= _IN_A_ROW or len(in_a_row) >= _ABANDONED_IN_A_ROW
+    # Three signs of an outage follow: a failed scheduled run, many failures in a row, and a large share of failures.
     if health.run_failed and _is_unusual(max(1, len(in_a_row)), 0, usual.jobs):
         return True
     if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
@@ -178,7 +192,8 @@ def _has_unusual_share(health: TaskHealth, usual: Usual) -> bool:
     if health.streak is not None and not activity.succeeded and health.streak.last_success >= health.since(span):
         return False  # neither the history nor the retained jobs count its successes
     failed = _without_abandons(kept)
-    # Failures that only the history has were retried or deleted, unless there is no streak, or it has no room for them.
+    # `unlisted` counts the failures that only the history has. Normally those jobs were retried or deleted, and do not count.
+    # They count if the task has no streak, or if its streak is too full to list them.
     if not recovered and (health.streak is None or len(kept) >= MAX_FAILURES):
         unlisted = max(0, activity.failed - len(kept))
         if health.streak is None:
@@ -192,7 +207,10 @@ def _has_unusual_share(health: TaskHealth, usual: Usual) -> bool:
 
 
 def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: Micros) -> bool:
-    """Return whether a task's jobs stopped coming while enough of them failed for a share. Time alone lowers a share."""
+    """Return whether a task's jobs stopped coming while many of them were failing.
+
+    The share of recent failures then falls as time passes, although nothing shows that the task works again.
+    """
     failures = [each.at for each in streak.failures if each.error_type != _ABANDON]
     failures += [job.failed_at for job in retrying if job.task == streak.task and job.error_type != RETRY]
     is_idle = now - streak.last_success >= _ONGOING
@@ -208,7 +226,8 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
     if not jobs and health.run_failed and outage:
         jobs = list(health.failed[:1])
-    # The history also has the failures of jobs that have since been retried or deleted. A streak does not.
+    # `unlisted` counts the failures that the history shows, whether or not `jobs` has them. The history includes jobs that have
+    # since been retried or deleted, so after a success it is used only for a task without a streak.
     if recent.succeeded:
         unlisted = recent.failed if health.streak is None else 0
     else:
@@ -260,7 +279,11 @@ def _failing_problem(health: TaskHealth, jobs: Sequence[FailedJob], since: Micro
 
 
 def _period_start(jobs: Sequence[FailedJob], failed: Sequence[FailedJob], since: Micros) -> Micros:
-    """Extend the period after `since` back to the earliest of a problem's `jobs`, but never to another `failed` job."""
+    """Return the start of a problem's period.
+
+    The period begins after `since`, or at the earliest failure of the problem's `jobs` if that is earlier. It never includes a
+    `failed` job that is not one of `jobs`.
+    """
     ids = {job.id for job in jobs}
     earliest = min([since + 1, *(job.failed_at for job in jobs)])
     return max([earliest, *(job.failed_at + 1 for job in failed if job.id not in ids)])
@@ -272,9 +295,13 @@ def _without_abandons(jobs: Sequence[FailedJob]) -> int:
 
 
 def _is_unusual(failed: int, succeeded: int, usual: float, share: float = 0.0) -> bool:
-    """Return whether at least this share of the jobs that usually succeed has failed, and chance does not explain that."""
+    """Return whether the failures exceed the `usual` rate by more than chance explains.
+
+    The excess must also be at least `share` of the jobs that would usually succeed.
+    """
     jobs = failed + succeeded
     excess = failed - jobs * usual
+    # The square root is the standard deviation of the number of failures, for a binomial distribution.
     return excess >= share * jobs * (1 - usual) and excess > _DEVIATIONS * sqrt(jobs * usual * (1 - usual))
 
 
@@ -294,6 +321,7 @@ def find_outages(
     expired = {task for task, _ in troubles}
     troubles += [(task, jobs[0].failed_at) for task, jobs in failed.items()]
     hidden = []
+    # If the list of cancelled jobs is full, newer cancellations may have pushed superseded jobs out of it.
     if len(cancelled) >= MAX_EXAMINED:
         hidden = hidden_cancellations(store, recorded[RECENT], totals, cancelled[-1].finished_at or 0)
     chains = failing_chains(store, [*cancelled, *hidden])
@@ -319,7 +347,7 @@ def find_outages(
     superseded = {job.id: job for chain in chains for job in _counted_failures(chain, succeeded_at(chain.successor.task))}
     for task, jobs in _by_task(superseded.values()).items():
         retrying.setdefault(task, []).extend(_with_samples(store, jobs))
-    # The history has no figures for a task beyond its limit on names.
+    # The history sums the tasks beyond its limit on names under `OTHER`. Such a task is judged by its retained jobs alone.
     unnamed = [retained_period(now - span, succeeded, cancelled, MAX_EXAMINED) for span in SPANS]
     tasks = [
         TaskHealth(
@@ -354,7 +382,7 @@ def _failing_tasks(store: Store, tasks: Sequence[TaskHealth], totals: Mapping[st
 
 
 def _complete_since(succeeded: Sequence[JobRow], now: Micros) -> Micros:
-    """Return the time from which these latest successes count as all that there were."""
+    """Return the time from which `succeeded`, the list of the latest successes, counts as complete."""
     oldest = (succeeded[-1].finished_at or 0) if succeeded else now
     return oldest if len(succeeded) >= MAX_EXAMINED else min(oldest, now - FAILURE_REPORTED_FOR)
 
@@ -396,7 +424,10 @@ def _with_samples(store: Store, superseded: Sequence[FailedJob]) -> list[FailedJ
 
 
 def _still_kept(store: Store, jobs: Iterable[FailedJob]) -> list[FailedJob]:
-    """Return, with their messages, those of each task's last failures that newer ones have only hidden."""
+    """Return the latest of each task's `jobs` that are still stored as failed, with their messages.
+
+    These jobs were not pruned. Newer failures have only pushed them out of the bounded list of failed jobs.
+    """
     last: dict[str, FailedJob] = {}
     for of_task in _by_task(jobs).values():
         last |= {job.id: job for job in nlargest(_MAX_SAMPLES, of_task, key=lambda job: job.failed_at)}
@@ -441,6 +472,7 @@ def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micr
     """Return the tasks with a scheduled run that has failed permanently, and that has not succeeded since."""
     view = previews(store)
     latest = [each.failed[0].id for each in tasks if each.failed and each.failed[0].failed_at > each.last_success]
+    # First, the tasks whose latest failed job is a scheduled run and has no success after it.
     found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if SCHEDULE.read(whole_call(view, job).context)}
     by_name = {each.task: each for each in tasks}
     rows = [row for row in store.schedules(now)[1] if row.task in by_name]
@@ -455,13 +487,15 @@ def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micr
     found |= {task for task, _ in unrecovered & declared}
     if others := sorted(unrecovered - declared):
         found |= {each.job.task for each in extended(store).stored_schedules(others[:MAX_EXAMINED])}
+    # Last, the schedules whose own runs keep failing, even if other jobs of the task succeed.
     schedules = Counter(row.task for row in rows)
     for row in rows:
         health = by_name[row.task]
         runs = [job for _, job in last_runs(row)]
         success = 0 if health.streak is None else health.streak.schedules.get(row.name, 0)
         failures = {job.id for job in health.failed if job.id in runs and job.failed_at > success}
-        # Another job of the task makes up for one failed run, unless it may be that of another schedule.
+        # If the task has one schedule, a success of another job makes up for one failed run. If it has several, the success may
+        # belong to another schedule, so no failed run is tolerated.
         tolerated = 1 if schedules[row.task] == 1 else 0
         if len(failures) > tolerated:
             # A missing run that has no recorded failure was pruned after a success that may not be recorded.
@@ -505,7 +539,7 @@ def retained_period(since: Micros, succeeded: Sequence[JobRow], cancelled: Seque
 
 
 def completed_period(since: Micros, recorded: Mapping[str, Activity], retained: Period) -> Period:
-    """Return the `recorded` history, with the successes and expiries that retained jobs show and it does not have yet."""
+    """Return the `recorded` history, raised to the successes and expiries of the retained jobs where the history lags."""
     activity = dict(recorded)
     for task, kept in retained.activity.items():
         own = recorded.get(task, Activity())

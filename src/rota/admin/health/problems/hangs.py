@@ -44,7 +44,7 @@ _WITH_UNDATED_PROGRESS: Micros = 86_400 * SECOND
 MAX_RUNNING = 5_000
 """The most running jobs that are read."""
 _MAX_EXAMINED = 20
-"""The most jobs, and the most queues, that get reads of their own."""
+"""The most jobs, and the most queues, that are examined with a separate read each."""
 _MAX_LOGS = 200
 """The most jobs whose log is read."""
 _MAX_SCANNED = 1_000
@@ -65,7 +65,11 @@ def usual_run_time(activity: Activity) -> Micros | None:
 
 
 def is_overlong(job: JobRow, task: TaskTraits | None, usual: Micros | None, now: Micros, logged_at: Micros = 0) -> bool:
-    """Return whether a job has outlasted its timeout or, without one, has long shown no progress and logged nothing."""
+    """Return whether a job has outlasted its timeout.
+
+    A job without a timeout is overlong if it has neither reported progress nor logged for much longer than its task usually
+    runs.
+    """
     if (timeout := timeout_of(job, task)) is not None:
         return run_time(job, now) >= timeout + GRACE
     allowed = _WITHOUT_HISTORY if usual is None else max(STUCK_AFTER, _FACTOR * usual)
@@ -89,6 +93,7 @@ def _silence(job: JobRow, now: Micros) -> Micros:
     except (msgspec.MsgspecError, ValueError, RecursionError):
         return ran
     if at is None:
+        # The report has no time, so the job counts as active until it has run for a day.
         return ran if ran >= _WITH_UNDATED_PROGRESS else 0
     return min(ran, now - at)
 
@@ -169,7 +174,7 @@ def starved_queue(
 ) -> Problem:
     """Report the queue of a job that gets no slot. `hung` has the ids of the jobs that do not end.
 
-    It is only a warning if its workers are `busy`: every slot has long been taken by one job, which is at work.
+    The problem is only a warning if the workers are `busy`: each slot has long been taken by a job that is still at work.
     """
     if load.full and load.running and all(each.id in hung for each in load.running):
         cause = f"every slot is taken by jobs that do not end; see where one is with rota jobs stack {load.running[0].id}"
@@ -197,9 +202,10 @@ def _stuck_queue(job: JobRow, waiting: Sequence[Count], cause: str, now: Micros)
 def find_hangs(
     store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros
 ) -> tuple[list[Problem], list[JobRow]]:
-    """Report the jobs that ignore their cancellation or run too long, and the queues that do not move. Also return those jobs.
+    """Return the problems of hung jobs and of queues that do not move, and also the hung jobs themselves.
 
-    Reads nothing unless a running or waiting job has been due for a minute. Without `tasks`, their timeouts are unknown.
+    A job is hung if it ignores its cancellation or runs too long. Reads nothing unless a running or waiting job has been due
+    for a minute. Without `tasks`, the timeouts of tasks are unknown.
     """
     if not any(count.state in (State.RUNNING, State.QUEUED, State.HELD) and now - count.oldest >= GRACE for count in counts):
         return [], []
@@ -257,7 +263,7 @@ class _Search:
 
     @cached_property
     def _running(self) -> list[JobRow]:
-        """The jobs and calls of live workers, the longest running first. A dead worker's are a problem of its lease."""
+        """The jobs and calls of live workers, the longest running first. A dead worker is reported as `lease`."""
         live = {worker.claims_as for worker in self._workers}
         if not live or not any(count.state is State.RUNNING for count in self._counts):
             return []
@@ -331,7 +337,10 @@ class _Search:
         )
 
     def _is_at_work(self, job: JobRow) -> bool:
-        """Test the job with ever more reads: first none, then its task's history, then its whole context and its log."""
+        """Return whether the job is at work, with as few reads as possible.
+
+        The first test reads nothing. The second reads the task's history, and the third the job's whole context and its log.
+        """
         task, now = self._tasks.get(job.task), self._now
         if is_at_work(job, task, None, now) or is_at_work(job, task, self._usual.get(job.task), now):
             return True

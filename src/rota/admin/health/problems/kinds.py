@@ -35,13 +35,13 @@ class Subject(Enum):
     """What a kind of problem concerns, which decides who reports it."""
 
     DEPLOYMENT = auto()
-    """Every check, and the metrics."""
+    """Reported by every check, and by the metrics."""
     THRESHOLD = auto()
-    """Only a check that is given a limit for it."""
+    """Reported only by a check that is given a limit for this kind."""
     JOBS = auto()
-    """A check with `jobs=True`."""
+    """Reported by a check with `jobs=True`."""
     HANG = auto()
-    """The same, and the metrics."""
+    """Reported by a check with `jobs=True`, and by the metrics."""
 
 
 class ProblemKind(StrEnum):
@@ -49,6 +49,7 @@ class ProblemKind(StrEnum):
 
     _subject: Subject
 
+    # A member is declared as its name, or as its name and its subject. Its value is the name alone.
     def __new__(cls, name: str, subject: Subject = Subject.DEPLOYMENT) -> Self:
         kind = str.__new__(cls, name)
         kind._value_, kind._subject = name, subject
@@ -149,7 +150,7 @@ class Problem(Struct, frozen=True, repr_omit_defaults=True):
     """The id of a job that shows it."""
     severity: Severity = Severity.CRITICAL
     subject: str | None = None
-    """What distinguishes it from other problems of its name, queue and task, such as the name of a worker."""
+    """What distinguishes the problem from others with the same name, queue and task, such as the name of a worker."""
     redacted: str | None = None
     """`text` without the error message or key that it quotes, if it quotes one. Read `summary` instead."""
     failed_since: Micros | None = None

@@ -122,7 +122,11 @@ def long_waits(
     excused: Container[tuple[str, str]],
     capped: Container[str],
 ) -> list[Problem]:
-    """`capped` has the queues to which a worker gives only some of its slots."""
+    """Report the jobs that have waited longer than their queue's limit.
+
+    `locked` has the due times of the jobs that open transactions have locked, by queue and task. The queues and tasks in
+    `excused` get only a warning. `capped` has the queues to which a worker gives only some of its slots.
+    """
     found = []
     for count in waiting:
         waited = now - count.oldest
@@ -147,10 +151,14 @@ def long_waits(
 def excused_waits(
     store: Store, late: Sequence[Count], counts: Sequence[Count], limits: WaitLimits, now: Micros
 ) -> set[tuple[str, str]]:
-    """Return the queue and task of those `late` jobs whose backlog shrinks, and that start soon or are held back on purpose."""
+    """Return the queue and task of each `late` count that deserves only a warning.
+
+    The queue's backlog must be shrinking. In addition, the jobs must start soon, or wait on purpose: for a limit, or behind
+    jobs of a higher priority.
+    """
     if not supports(store, Feature.HISTORY):
         return set()
-    # The longest wait of a queue comes last, and so is the one that stays.
+    # By queue, the start of its longest wait. That count is sorted last, so it overwrites the queue's other entries.
     since = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
     excused: list[Count] = []
     for queue, oldest in islice(since.items(), MAX_TRENDS):
@@ -171,7 +179,10 @@ def excused_waits(
 
 
 def _outranked(store: Store, late: Sequence[Count]) -> list[Count]:
-    """Return those counts of one queue whose oldest job has a lower priority than the default, or than the running jobs."""
+    """Return the `late` counts whose oldest job has a lower priority than the default, or than the running jobs.
+
+    All the counts are of one queue.
+    """
     view = previews(store)
     running = view.find(Filter((State.RUNNING,), queue=late[0].queue), MAX_TRENDS) if late else []
     ahead = max(0, min((job.priority for job in running), default=0))

@@ -24,10 +24,10 @@ from rota.tasks.schedules.registry import ScheduleRegistry
 _MAX_DELAY: Micros = 3_600 * SECOND
 """How long a job that is retried or snoozes may keep its schedule from running."""
 _CLOCK_TOLERANCE: Micros = 60 * SECOND
-"""How much later than a job the success of the run before it may be dated."""
+"""How much later than a job's time the success of the previous run may be dated."""
 
 _MAX_EXAMINED = 50
-"""The most jobs that get reads of their own, and the most that are read of one task."""
+"""The most jobs that are examined with a separate read each, and the most jobs that are read of one task."""
 
 MAX_DUE = 20
 """The most stored schedules that are examined for being overdue."""
@@ -41,7 +41,7 @@ def find_stopped_schedules(
     streaks: Mapping[str, Streak],
     now: Micros,
 ) -> list[Problem]:
-    """Return one problem for each schedule, declared or stored, that one of these jobs or a snoozing one has stopped."""
+    """Return a problem for each declared or stored schedule that a hung, retrying or snoozing job has stopped."""
     sleeping = {count.task for count in counts if count.state is State.SCHEDULED}
     if not (hung or retrying or sleeping):
         return []
@@ -50,7 +50,8 @@ def find_stopped_schedules(
     declared = {(row.task, row.name): row for row in declared_rows}
     scheduled = {task for task, _ in declared} | {task for task, streak in streaks.items() if streak.schedules}
     lingering = _lingering_jobs(store, retrying, sleeping & scheduled, now)
-    # By schedule: the job, the time since which it may have stopped the schedule, and whether it is one of its runs.
+    # By schedule: the suspect job, the time since which it may have stopped the schedule, and whether the job is a run of that
+    # schedule.
     suspects: dict[ScheduleKey, tuple[JobRow, Micros, bool]] = {}
     for job in sorted([*hung, *lingering], key=lambda job: (job.task not in scheduled, job.id))[:_MAX_EXAMINED]:
         if (run := SCHEDULE.read(whole_call(view, job).context)) is not None:
@@ -93,7 +94,11 @@ def _lingering_jobs(store: Store, retrying: Sequence[JobRow], tasks: Collection[
 
 
 def is_lingering(job: JobRow, now: Micros) -> bool:
-    """Return whether a job that excludes others has long been retried or snoozed. One that waits in a workflow has not."""
+    """Return whether a job with a key or a sequence is an hour old and has been retried or snoozed.
+
+    A job that waits for other jobs or for a signal does not count.
+    """
+    # `job.claim` counts the job's claims. Any claim before the current run shows that the job has run and come back.
     current_claims = 1 if job.state is State.RUNNING else 0
     has_returned = job.claim > current_claims
     excludes = job.key is not None or job.sequence is not None
@@ -103,8 +108,8 @@ def is_lingering(job: JobRow, now: Micros) -> bool:
 def has_stopped(row: ScheduleRow, job: JobRow, since: Micros, states: Mapping[str, State], last_success: Micros) -> bool:
     """Return whether runs have become due after `since`, and none has succeeded or can, while this job goes on.
 
-    `states` has those of the schedule's last runs that exist. A missing run was skipped if the job holds a key, and may
-    otherwise have succeeded and been pruned.
+    `states` has the state of each of the schedule's last runs whose job is stored. If `job` holds a key, a missing run was
+    skipped. Otherwise a missing run may have succeeded and been pruned.
     """
     later = [states.get(id) for at, id in last_runs(row) if at > since]
     if row.paused or not later or last_success > since + _CLOCK_TOLERANCE or State.SUCCEEDED in later:
@@ -132,10 +137,10 @@ def stopped_schedule(row: ScheduleRow, job: JobRow, since: Micros, now: Micros) 
 def still_declared(
     keys: Iterable[ScheduleKey], own: Mapping[ScheduleKey, str], live: Sequence[WorkerRow], declarations: Sequence[Declaration]
 ) -> set[ScheduleKey]:
-    """Return those of these schedules that the live workers declare or, while none is alive, that the latest worker did.
+    """Return the schedules in `keys` that a live worker declares. While no worker is alive, the latest worker counts.
 
-    `own` has the queues of the caller's schedules. Its code may be outdated, so it counts only for queues that none of those
-    workers serves: their workers may be down, and run another app.
+    `own` has the queues of the caller's schedules. The caller's code may be outdated, so its schedule counts only if none of
+    those workers serves the schedule's queue. That queue may belong to another app, whose workers are down.
     """
     ids = {worker.id for worker in live}
     current = [each for each in declarations if each.worker.id in ids]
@@ -158,7 +163,8 @@ def overdue_schedules(
 ) -> list[Problem]:
     """Report each overdue or new schedule.
 
-    If workers are alive, an undeclared schedule may have been removed and a new one may be about to start, so neither counts.
+    While workers are alive, two cases are not reported. An undeclared schedule may have been removed, and a new schedule may be
+    about to start.
     """
     rows = {(row.task, row.name): row for row in schedules}
 
@@ -212,7 +218,10 @@ def unserved_schedules(
 def current_schedules(
     store: Store, rows: Sequence[ScheduleRow], registry: ScheduleRegistry | None, workers: Sequence[WorkerRow], now: Micros
 ) -> set[ScheduleKey]:
-    """Return the schedules among `rows` and in the `registry` that no deploy has removed, as far as that has an effect yet."""
+    """Return the schedules among `rows` and in the `registry` that no deploy has removed.
+
+    A stored row that is not overdue is always returned, because its removal would have no effect yet.
+    """
     own = own_queues(registry)
     live = [worker for worker in workers if worker.lease_until > now and not worker.crashed]
     punctual = {(row.task, row.name) for row in rows if not overdue(row, now)}

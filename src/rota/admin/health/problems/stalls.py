@@ -1,4 +1,7 @@
-"""`stalled`: workers that hold a lease and have free slots, yet leave due jobs unclaimed. They need not report anything."""
+"""`stalled`: workers that hold a lease and have free slots, yet leave due jobs unclaimed.
+
+The stall is inferred from the jobs, so the worker need not report anything.
+"""
 
 from __future__ import annotations
 
@@ -51,6 +54,7 @@ def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[Worker
         if row.worker is not None:
             running[row.worker] += row.jobs
             in_queue[row.worker, row.queue] += row.jobs
+    # The items of a batch call share one slot. That matters only if some worker has more than one job.
     slots = running_jobs(store).slots(running) if any(jobs > 1 for jobs in running.values()) else running
     if not suspects(overdue, workers, slots, now):
         return []
@@ -62,7 +66,10 @@ def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[Worker
 
 
 def _below_cap(stall: Stall, running: Counter[tuple[str, str]]) -> list[Count]:
-    """Leave out the queues that have all the slots that the worker gives them. `running` is by worker and queue."""
+    """Return the stall's waiting jobs, without the queues that already use all the slots that the worker gives them.
+
+    `running` counts the running jobs by worker and queue.
+    """
     full = {queue for queue, slots in stall.worker.queue_slots.items() if running[stall.worker.id, queue] >= slots}
     return [count for count in stall.waiting if count.queue not in full]
 

@@ -43,6 +43,7 @@ def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
     for job in superseded.values():
         predecessors.setdefault(job.superseded_by or "", []).append(job)
     chains = []
+    # A chain ends at a successor that is not superseded itself. From there, walk back through all its predecessors.
     for successor in previews(store).get([id for id in predecessors if id not in superseded]):
         if _is_settled(successor):
             continue
@@ -68,7 +69,7 @@ def _is_settled(successor: JobRow) -> bool:
 def hidden_cancellations(
     store: Store, recent: Mapping[str, Activity], totals: Mapping[str, Activity], since: Micros
 ) -> list[JobRow]:
-    """Return the latest cancelled jobs of the tasks that have `recent` retries, and no success `since` then."""
+    """Return the latest cancelled jobs of the tasks that have `recent` retries and no success since the time `since`."""
     suspects = [
         task for task, activity in recent.items() if activity.retried and totals.get(task, activity).last_success < since
     ]

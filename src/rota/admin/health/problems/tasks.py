@@ -12,7 +12,8 @@ from rota.rules.versions import highest_version
 
 
 def unknown_tasks(unfinished: Sequence[Count], live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
-    # A job that was released is due again within minutes. One that is due much later may still get its deploy.
+    # A job that a worker released is due again within minutes. The code of a job that is due much later may still be deployed
+    # in time, so that job is only a warning.
     soon = {count.task for count in unfinished if count.oldest < now + MAX_DEPLOY_DURATION}
     jobs: dict[str, int] = {}
     for count in unfinished:

@@ -26,7 +26,7 @@ Name = tuple[str, str]
 
 
 def unscoped_names(store: Store, now: Micros) -> list[Problem]:
-    """Report what may be a tenant's although it has no tenant. Only the project knows whose it is."""
+    """Report the keys and schedules that have no tenant but may belong to one. Only the project knows the owner."""
     since = None
     with suppress(StoreError):  # a database role may lack the grant
         since = tenants_since(store)
@@ -72,7 +72,7 @@ def _old_schedules(store: Store) -> list[Problem]:
 
 
 def _without_tenant(read: Callable[[Name], list[Name]], after: Name) -> Iterator[list[Name]]:
-    """Yield pages of the names that have no tenant's prefix. `read` returns the names that follow one."""
+    """Yield pages of the names that have no tenant's prefix. `read` returns the page of names after a given name."""
     for _ in range(_MAX_READS):
         if not (page := read(after)):
             return

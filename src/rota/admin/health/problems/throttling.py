@@ -15,7 +15,7 @@ from rota.stores.fallback import extended
 from rota.stores.previews import previews
 
 _KEPT_SNOOZES = 100
-"""How many snoozes and releases a store keeps of a job. Short ones fill that in less than `RECENT`."""
+"""How many snoozes and releases a store keeps of a job. Short snoozes reach that number in less than `RECENT`."""
 _MAX_JOBS = 5
 """The most jobs of one task whose attempts are read."""
 _REMEDY = "check the quota with the provider, or lower the rate with `rota limits set`"
@@ -31,7 +31,8 @@ def throttled_tasks(store: Store, streaks: Mapping[str, Streak], counts: Sequenc
 
 def _problem_of(store: Store, streak: Streak, now: Micros) -> Problem | None:
     task, since = streak.task, streak.throttled_since
-    # The jobs of a backlog take turns, so each may have been throttled only once.
+    # The jobs of a backlog take turns, so each may have been throttled only once. An outage is therefore judged by how long the
+    # whole task has been throttled.
     is_outage = since > 0 and max(streak.throttled.values()) - since >= RECENT
     jobs = [job for job in previews(store).get(list(streak.throttled)) if not job.state.final]
     for job in nlargest(_MAX_JOBS, jobs, key=lambda job: job.claim):
@@ -51,5 +52,8 @@ def _problem_of(store: Store, streak: Streak, now: Micros) -> Problem | None:
 
 
 def _is_throttled_or_released(attempt: AttemptRow) -> bool:
-    """Another job's cooldown releases a job that is claimed and has not started."""
+    """Return whether the attempt continues a series of throttled attempts.
+
+    A release does not end the series, because another job's cooldown releases a job that is claimed and has not started.
+    """
     return attempt.cause == Cause.THROTTLED or attempt.outcome == "released"

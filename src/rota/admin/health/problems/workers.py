@@ -51,6 +51,7 @@ def failed_pruning(worker: WorkerRow) -> Problem:
 def crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:
     found = []
     for worker in workers:
+        # Skip a worker that reports no crash, and a worker that was restarted long enough ago.
         if worker.trouble is None or worker.outdated or (not worker.crashed and now - worker.started_at >= _CRASH_REPORTED_FOR):
             continue
         since = "it is down until it is restarted" if worker.crashed else "it was restarted"
@@ -71,6 +72,7 @@ def mixed_versions(live: Sequence[WorkerRow], now: Micros) -> list[Problem]:
     of_version: dict[str, list[WorkerRow]] = {}
     for worker in live:
         of_version.setdefault(worker.version, []).append(worker)
+    # The time at which the last of the versions joined the others.
     since = max((min(worker.started_at for worker in workers) for workers in of_version.values()), default=now)
     if len(of_version) < 2 or now - since < MAX_DEPLOY_DURATION:
         return []
