@@ -28,14 +28,15 @@ _TEST_SECONDS = 2.0
 class PostgresChannel:
     """Runs LISTEN on the connection that claims, so a notification finds both the backend and this thread awake.
 
-    It listens to a channel that wakes all workers and one that wakes only this worker. Each has a standby channel, which
-    reports that a job woke another worker. That worker may be dead, frozen or busy, so this one claims too, about a second
-    later. That claim covers all jobs until then, so it stops listening to the standby channels meanwhile.
+    The connection listens to two notification channels: one wakes all workers, and one wakes only this worker. Each of the two
+    has a standby channel, which reports that a job woke another worker. The other worker may be dead, frozen or busy, so this
+    worker goes on standby: it claims too, about a second later. The delayed claim covers all jobs that arrive until then, so
+    the connection stops listening to the standby channels meanwhile.
 
-    Notifications do not pass through a transaction pooler. Behind one, `wait` only sleeps.
+    Notifications do not pass through a transaction pooler. Behind such a pooler, `wait` only sleeps.
 
-    If the connection is to `listen_url`, `verify` checks it before it is used, and `notify` sends a notification to a channel
-    over another connection.
+    `verify` and `notify` are given if the connection is to `listen_url`. `verify` checks the connection before it is used.
+    `notify` sends a notification to a channel over another connection.
     """
 
     def __init__(
@@ -52,6 +53,7 @@ class PostgresChannel:
         self._queries = queries
         self._pipeline = pool.connect("generic")
         # Some poolers release the server connection after the first transaction and drop the replies to a second one.
+        # Behind a pooler, only one transaction may therefore be in flight.
         self.ahead = 1 if self._pipeline.pooled else 2
         self.wakes_one = not self._pipeline.pooled
         """Whether notifications arrive on this connection."""
@@ -69,6 +71,7 @@ class PostgresChannel:
             with pool.errors:
                 if verify is not None:
                     verify(Session(self._pipeline, queries))
+                # `listen_url` seems to lead to a pooler that the user did not declare. It may still keep sessions.
                 if self._pipeline.pooled and not pool.pooler and notify is not None:
                     self.wakes_one = self._receives_notifications(f"{wake_channel}_test", notify)
                 if self.wakes_one:
@@ -118,7 +121,8 @@ class PostgresChannel:
     def _receives_notifications(self, channel: str, notify: Callable[[str], object]) -> bool:
         """Test whether a notification reaches this connection while it is idle, and warn if it does not.
 
-        A process id that is not the backend's shows only that there is a proxy. One that keeps sessions passes this test.
+        A process id that differs from the backend's shows only that there is a proxy. A proxy that keeps sessions passes this
+        test.
         """
         pipeline = self._pipeline
         self._run("listen", channel)

@@ -28,17 +28,20 @@ LOGIN = "login"
 """The key of the `Login` among a connection's settings. The others are libpq's."""
 
 _REJECTED = re.compile(r"\w:  \S")
-"""Matches a connection error that the server or a pooler sent, as opposed to one of the network.
+"""Matches a connection error that the server or a pooler sent, as opposed to a network error.
 
-Such an error has no SQLSTATE, and `lc_messages` translates even its severity, but libpq puts two spaces after that.
+Such an error has no SQLSTATE, and `lc_messages` translates even its severity, such as FATAL. So the pattern looks for the two
+spaces that libpq puts after the severity's colon.
 """
 
+# Returns whether the backend is busy with anything but waiting for its client, and whether the server tracks query texts.
 _ACTIVITY: LiteralString = """
 select exists (
     select from pg_stat_activity
     where (pid = %(pid)s::integer or starts_with(query, %(marker)s)) and wait_event_type is distinct from 'Client'
 ), current_setting('track_activities')::boolean
 """
+# Terminates the backend only if it started in the minute before `at`, because a later process may have the same id.
 _TERMINATE: LiteralString = """
 select pg_terminate_backend(pid) from pg_stat_activity
 where pid = %(pid)s::integer and extract(epoch from backend_start) between %(at)s::float8 - 60 and %(at)s::float8
@@ -108,6 +111,7 @@ class _Watched:
             return any(ready(to_read, to_write, timeout))
 
         deadline.restart()
+        # `check` returns the seconds to wait before the next check, and raises once the deadline has passed.
         while not arrived(deadline.check(arrived)):
             pass
         deadline.restart()
@@ -139,7 +143,10 @@ def _open(conninfo: str, settings: Mapping[str, Any]) -> Connection:
 
 
 class Backend:
-    """The `Probe` for the server process of one connection. Behind a pooler that process changes, and `marker` finds it."""
+    """The `Probe` for the server process of one connection.
+
+    Behind a pooler the server process changes, so the probe finds it by the `marker` in the text of its query.
+    """
 
     def __init__(self, conninfo: str, settings: Mapping[str, Any], timeout: float) -> None:
         self._conninfo = conninfo
@@ -152,8 +159,12 @@ class Backend:
         self.pid: int | None = None
         """The process id, while it is known."""
         self.set_up_at: float | None = None
-        """The server's time at set-up, if the process serves only this connection. One that reuses its id starts later."""
+        """The server's time at set-up, if the process serves only this connection.
 
+        A process that started after this time has merely reused the process id.
+        """
+
+    # `IDLE` means that the server is not working on the request, so the watched connection may be given up.
     def activity(self) -> Activity:
         try:
             [(busy, tracked)] = self._query(_ACTIVITY, {"pid": self.pid, "marker": self.marker.decode()})
@@ -167,6 +178,7 @@ class Backend:
             return Activity.UNKNOWN if error.sqlstate or _REJECTED.search(str(error)) else Activity.IDLE
         if busy:
             return Activity.BUSY
+        # Without a process id only the marker can find the query, and that needs `track_activities`.
         return Activity.IDLE if tracked or self.pid is not None else Activity.UNKNOWN
 
     def terminate(self) -> None:

@@ -42,6 +42,7 @@ def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
     # Checked after the COPY, which waits for any transaction that is finishing one of these jobs. Ids sort by time, so jobs
     # that are newer than every finished job need no lookup.
     newest = session.run("newest_finished", {})
+    # COPY does not check `rota_history`, so it may have added a finished job again. Such a copy is deleted here.
     if newest and newest[0][0] >= min(job.id for job in taken):
         known = {row[0] for row in session.run("finished", {"ids": [job.id for job in taken]})}
         if known:
@@ -78,6 +79,7 @@ def _common_columns(
     """Return the last columns of a row in COPY's text format, which the jobs of one call usually share."""
     state = "scheduled" if due > now else "queued"
     waiting = "t" if key_waiting else "f"
+    # The order is that of the query `copy`. `\N` is null, here for the key.
     return f"{_escape(task)}\t{_escape(queue)}\t{priority}\t{due}\t{state}\t{max_attempts}\t\\N\t{waiting}\t{now}\n"
 
 

@@ -92,6 +92,7 @@ class PostgresDatabase:
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
         """The notification channel that only this store's worker channels listen to, once one does."""
+        # `_wake_channel` while the worker is idle and has reported its poll interval, and otherwise `None`.
         self.idle_channel: str | None = None
         self.timer: Micros | None = None
         """When this store's worker will read its timers again."""
@@ -217,6 +218,7 @@ class PostgresDatabase:
             return self._insert_in_one_statement(jobs, now)
         remaining = Peekable(jobs)
         first = remaining.chunk(_LOOKAHEAD)
+        # There are more jobs than the lookahead has read.
         if (following := remaining.head) is not None:
             if isinstance(jobs, Sequence):
                 return self._insert_sequence(jobs, now)
@@ -260,7 +262,10 @@ class PostgresDatabase:
         return channel
 
     def _timer_covers(self, payload: str) -> bool:
-        """Return whether a notification is only for a timer that the worker will find in time. Its job is already committed."""
+        """Return whether the worker may ignore a notification, because it will read its timers in time anyway.
+
+        A numeric payload is the time of a new timer. The timer's job is already committed, so the next read will find it.
+        """
         return self.timer is not None and payload.isdecimal() and int(payload) >= self.timer
 
     def watch(self) -> PostgresWatch:
@@ -279,6 +284,7 @@ class PostgresDatabase:
         [found] = listener.run("server_identity", params)
         [home] = self.read("server_identity", params)
         if not same_database(found, home):
+            # A wake channel shows that `listen_url` has worked before, so the mismatch is probably temporary.
             error = ConfigError if self._wake_channel is None else StoreUnavailable
             raise error(
                 f"listen_url leads to {describe(found)}, but the store is in {describe(home)}: pass a direct URL of the "
@@ -303,6 +309,7 @@ class PostgresDatabase:
         try:
             self.send([(_STRICT[query], params)])
         except StoreError as error:
+            # The strict query reports the id of an unfinished job as a duplicate, and the id of a finished job as a null.
             if not isinstance(error.__cause__, psycopg.errors.UniqueViolation | psycopg.errors.NotNullViolation):
                 raise
             return self.transaction(lambda run: add(run, jobs, now))
@@ -348,7 +355,8 @@ class PostgresDatabase:
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:
         """Run a transaction, and retry it after an error that leaves nothing changed and is likely to pass at once.
 
-        A connection may still lead to the server that was the primary before a failover. A new one gets one try.
+        Deadlocks and serialization failures are retried. A read-only error is retried only once, on a new connection: after a
+        failover, an old connection may still lead to the former primary.
         """
         self.open()
         reconnected = False
@@ -407,5 +415,5 @@ class PostgresDatabase:
 
 
 def _portable(script: str) -> str:
-    """Return a script that means the same in any session, as `Migrator` ensures for its own."""
+    """Return the script in a form whose backslashes mean the same in any session. `Migrator` makes the same setting."""
     return f"set local standard_conforming_strings = on;\n\n{script}" if "\\" in script else script

@@ -22,7 +22,9 @@ from rota.stores.sql import migrate
 T = TypeVar("T")
 Address = tuple[str, str, str, str]
 
+# A numbered parameter with its cast, such as `$1::uuid[]`.
 _NUMBERED = re.compile(r"\$(\d+)::([a-z]+(?:\[\])?)")
+# A parameter's name between null characters, as `_template` writes it.
 _MARKED = re.compile("\0([a-z_]+)\0")
 
 
@@ -47,6 +49,7 @@ class PostgresDialect:
         self.place = place
         self._read = read
         self._templates: dict[str, Template] = {}
+        # The `server_identity` row of the store's own database, once it is known.
         self.home = home
         self._checked: WeakSet[object] = WeakSet()
 
@@ -74,6 +77,7 @@ class PostgresDialect:
         return steps if encoding in {"UTF8", None} else _in_utf8(steps, str(encoding))
 
     def check(self, known_as: object | None) -> Steps[None]:
+        # `known_as` is the driver's connection, under which a passed check is cached. `None` disables the cache.
         if known_as is not None and known_as in self._checked:
             return
         # A connection with the store's own address needs no comparison. Behind a pooler the comparison could wait for ever
@@ -114,10 +118,12 @@ class PostgresDialect:
     def meaning(self, error: BaseException) -> StoreError:
         driver = _driver_error(error)
         match driver.sqlstate:
+            # in_failed_sql_transaction
             case "25P02":
                 return StoreError(
                     "your transaction has already failed, and Postgres rejects further statements in it: roll it back first"
                 )
+            # invalid_sql_statement_name, duplicate_prepared_statement
             case "26000" | "42P05":
                 return StoreError(
                     "the statements that your driver prepared on this connection are missing or belong to another client: "
@@ -134,11 +140,13 @@ class PostgresDialect:
                     "`set local role none` before you enqueue, and before a task or step returns. Otherwise grant the login "
                     "user usage on the schema, and select, insert, update and delete on its tables"
                 )
+            # idle_in_transaction_session_timeout, transaction_timeout
             case "25P03" | "25P04":
                 return StoreUnavailable(
                     f"Postgres ended your session because its transaction was open too long ({driver}): keep it shorter, or "
                     "raise the timeout that ended it"
                 )
+            # serialization_failure, deadlock_detected
             case "40001" | "40P01":
                 return StoreUnavailable(
                     f"your transaction is in conflict with another ({driver}): roll it back and run it again"
@@ -191,6 +199,7 @@ def _address_of(connection: Any) -> Address | None:
         if (info := getattr(connection, "info", None)) is not None:
             return info.host, str(info.port), info.dbname, info.user
         address, params = connection._addr, connection._params  # asyncpg has no public equivalent
+        # A string is the path of a Unix socket: the directory, then `/.s.PGSQL.` and the port.
         host, port = address.split("/.s.PGSQL.") if isinstance(address, str) else address
         return host, str(port), params.database, params.user
     return None
@@ -218,5 +227,6 @@ def _driver_error(error: BaseException) -> psycopg.Error:
                 return psycopg.errors.lookup(state)(message)
             except KeyError:
                 break
+        # SQLAlchemy keeps the driver's error in `orig`.
         seen = getattr(seen, "orig", None) or seen.__cause__
     return psycopg.OperationalError(str(error) or type(error).__name__)

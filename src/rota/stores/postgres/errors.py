@@ -128,6 +128,7 @@ _CONNECT_ERRORS = (
         "DNS",
     ),
     ErrorPattern(
+        # This pattern and the next match the messages of Rota's own `NoReply`.
         "nor on a new one",
         "Postgres at {location} is not responding ({detail}): check whether it is paused or overloaded; the request may "
         "still take effect",
@@ -145,8 +146,8 @@ _CONNECT_ERRORS = (
 )
 """Connection errors, which have no SQLSTATE.
 
-One message may hold several, for each host and with and without encryption, so these are in order of importance. An error that
-matches none is treated as an outage.
+One message may hold several errors, because libpq tries each host, with and without encryption. The first matching pattern
+wins, so the patterns are in order of importance. An error that matches no pattern is treated as an outage.
 """
 
 _SERVER_REFUSAL = re.compile(r"^connection failed: .*\b(FATAL|ERROR): ")
@@ -250,7 +251,11 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
 
 
 def _ends_connection(error: psycopg.Error) -> bool:
-    """Poolers choose their own SQLSTATE for an outage, such as that of an internal error, and may omit the severity."""
+    """Return whether the error has ended the connection.
+
+    The SQLSTATE does not tell: poolers choose their own for an outage, such as that of an internal error. They may also omit
+    the severity, so an error that was raised from a disconnect counts too.
+    """
     severity = error.diag.severity_nonlocalized or error.diag.severity
     return severity in {"FATAL", "PANIC"} or isinstance(error.__cause__, psycopg.OperationalError)
 

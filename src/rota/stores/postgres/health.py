@@ -71,7 +71,8 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
         "database": database,
         "schema": queries.schema,
         "live_bytes": live,
-        "history_bytes": finished,  # a released key, named after the table
+        # The key is named after the table `rota_history`. It has been released, so it must not change.
+        "history_bytes": finished,
         "tables": tables,
     }
     return StoreHealth.named(now, warnings, facts)

@@ -58,10 +58,10 @@ class IndexBuilder:
         ]
 
     def build(self, *, background: bool = False) -> list[str]:
-        """Build the indexes, and return the names of those steps. Do nothing if another process is building them.
+        """Build the indexes, and return the names of their steps. Do nothing if another process is building them.
 
-        Only a build in the `background` waits for a long transaction. Any other leaves the indexes pending, because that
-        transaction may be its caller's, as in an Alembic revision.
+        Only a build in the `background` waits for a long transaction. A foreground build leaves the indexes pending instead,
+        because the long transaction may belong to its own caller, as in an Alembic revision.
         """
         if not migrate.concurrent_indexes("postgres"):
             return []
@@ -101,7 +101,8 @@ class IndexBuilder:
     def stop(self) -> None:
         """Cancel the thread's build unless it ends in a moment. The next builder starts that index again."""
         if self._thread is not None and not self._stopping.is_set():
-            self._thread.join(_EXIT_GRACE)  # or short-lived workers would never finish one
+            # Without this grace period, short-lived workers would never finish an index.
+            self._thread.join(_EXIT_GRACE)
             if self._connection is not None:
                 log.warning("the build of an index is cancelled: if workers always exit this soon, run `rota migrate`")
         self._stopping.set()
@@ -124,7 +125,11 @@ class IndexBuilder:
 
     @contextmanager
     def _lock_behind_pooler(self) -> Iterator[bool]:
-        """Try to take the builders' lock in a transaction of its own, which keeps its session. Yield whether that worked."""
+        """Try to take the builders' lock, and yield whether that worked.
+
+        The lock is held by an open transaction on a separate connection, because a pooler keeps a session only for the length
+        of a transaction.
+        """
         with closing(self._pool.connect()) as pipeline:
             session = Session(pipeline, self._queries)
             with session.transaction():
@@ -165,6 +170,7 @@ class IndexBuilder:
         return index.step
 
     def _statements(self, index: ConcurrentIndex) -> list[str]:
+        # An interrupted build leaves an invalid index of the same name, which must be dropped first.
         return [f"drop index concurrently if exists {self._queries.table(index.name)};", self._queries.qualify(index.statement)]
 
     def _missing(self, session: Session) -> list[ConcurrentIndex]:

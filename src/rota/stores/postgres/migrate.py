@@ -33,8 +33,8 @@ _WAITS = (3.0, 12.0, 45.0)
 class Migrator:
     """Runs all pending migrations in one transaction, so an error leaves nothing changed.
 
-    An `explicit` migration, unlike one that starts when a store is opened, also creates dropped tables again, and follows its
-    brief tries with one long wait.
+    A migration is `explicit` if it was asked for, rather than started by opening a store. An explicit migration also creates
+    dropped tables again. If its brief tries to lock the tables fail, it makes one more try with a long wait.
     """
 
     def __init__(self, session: Session, location: str, *, explicit: bool) -> None:
@@ -87,10 +87,12 @@ class Migrator:
     def _run_scripts(self, tables: Mapping[str, bool]) -> list[str]:
         """Run the pending scripts in brief tries, because other users of a table queue behind a wait for its lock.
 
-        The pauses keep the migration lock, so any number of new processes delay the running ones no more than one does.
+        `tables` maps each table to whether its lock must block reads too. This process keeps the migration lock between tries.
+        So only one new process tries at a time, and many new processes delay the running ones no more than a single one does.
         """
         names = list(tables)
-        # This mode blocks neither reads nor writes. Autovacuum yields only to a wait that is longer than a try.
+        # First take a weak lock that blocks neither reads nor writes, with a long wait. It makes autovacuum give up the table,
+        # which autovacuum does only for a wait that is longer than a brief try.
         self._limit_waits(_LOCK_TIMEOUT)
         for name in names:
             self._lock(name, "share update exclusive")
@@ -99,7 +101,9 @@ class Migrator:
             try:
                 return self._try_scripts({name: tables[name] for name in names})
             except psycopg.errors.LockNotAvailable:
-                names.sort(key=lambda name: name != self._table)  # next time, wait for the busy table while holding none
+                # Move the busy table to the front, so that the next try waits for it before it blocks any other table.
+                names.sort(key=lambda name: name != self._table)
+                # Warn once, after the second failed try.
                 if tries == 1:
                     log.warning(
                         "a migration of the schema %r of Postgres at %s is waiting to lock %s: %s",
@@ -117,7 +121,10 @@ class Migrator:
         return migrate.migrate(self._session.run, self._script, "postgres")
 
     def _try_scripts(self, tables: Mapping[str, bool]) -> list[str]:
-        """Take all table locks first: one by one, they could deadlock with a worker that uses the tables in another order."""
+        """Lock all tables, and then run the scripts.
+
+        Scripts that took their locks as they went could deadlock with a worker that uses the tables in another order.
+        """
         with self._session.transaction():  # a savepoint, whose rollback releases the locks
             deadline = monotonic() + _TRY
             for name, blocks_reads in tables.items():

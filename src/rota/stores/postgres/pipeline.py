@@ -79,7 +79,11 @@ class Pipeline:
         self.pooled = pooled
         self._prepared: set[str] = set()
         self._expected: deque[deque[str | None]] = deque()
-        """The expected results of each transaction in flight: `None` for rows, a prepared statement's name, or `_DISCARD`."""
+        """The expected results of each transaction in flight, oldest first.
+
+        `None` stands for a query whose rows are returned, a name for the preparation of that statement, and `_DISCARD` for a
+        query that only changes a setting.
+        """
         self._pinged = False
         """Whether the reply to a ping is due. It precedes those of the transactions in flight."""
         self._results: list[list[Row]] = []
@@ -97,7 +101,7 @@ class Pipeline:
         self.notified = False
         """Whether a notification has arrived since this was last reset."""
         self.other_notified = False
-        """The same for notifications that another worker was woken."""
+        """Whether a standby channel has reported, since this was last reset, that another worker was woken."""
 
     @property
     def socket(self) -> int:
@@ -106,6 +110,7 @@ class Pipeline:
 
     @property
     def closed(self) -> bool:
+        # `disown` deletes `pgconn`.
         return not hasattr(self._connection, "pgconn") or self._connection.closed
 
     @property
@@ -234,7 +239,8 @@ class Pipeline:
     def read(self, readable: bool = True) -> None:
         """Read what the server has sent, without blocking. `readable` is whether the socket had data."""
         self._consume_input()
-        if not self._read_notifications() and readable:  # notifications keep coming if only the requests are swallowed
+        # A notification does not restart the deadline: notifications may keep arriving on a connection that loses all requests.
+        if not self._read_notifications() and readable:
             self.deadline.restart()
         while self._pinged and not self._libpq.is_busy():
             if (result := self._libpq.get_result()) is None:
@@ -263,9 +269,11 @@ class Pipeline:
         statement = expected.popleft() if expected else None  # a failed commit adds an extra result
         if result.status not in (_ROWS, _NO_ROWS):
             if statement:
+                # The preparation failed or was skipped, so the next use must prepare the statement again.
                 self._prepared.discard(statement)
             if result.status != _SKIPPED and self._error is None:
                 self._error = error_from_result(result, encoding=self._connection.info.encoding)
+        # The result of a preparation or a setting is not returned to the caller.
         elif statement is not None:
             return
         elif result.status == _ROWS:

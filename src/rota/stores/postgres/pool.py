@@ -107,6 +107,7 @@ class Pool:
         """
         if self.pooler:
             return True
+        # With a `pid`, the query returns no row if it detects a pooler. `pooler=False` skips the detection.
         pid = connection.info.backend_pid if self.pooler is None else None
         row = connection.execute(_SET_UP, _set_up_params(plan_mode, pid)).fetchone()
         if not row:
@@ -142,6 +143,8 @@ class Pool:
 
     def acquire(self, plan_mode: PlanMode) -> tuple[Pipeline, int]:
         """Return a connection, and the generation to pass to `release`."""
+        # Each pass returns a connection, raises, or drops an unusable connection and tries the next. The pool returns `None`
+        # when the caller is to open a new connection.
         while True:
             pipeline, current_mode, generation = self._connections.acquire(plan_mode)
             if pipeline is None:

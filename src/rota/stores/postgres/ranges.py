@@ -1,13 +1,14 @@
 """Keeps the dead index entries of finished jobs out of a worker's queries while some client holds an old snapshot.
 
-Postgres cannot remove those entries meanwhile, so a query from the start of an index reads them all. Instead, a *survey*
-records the ranges of the indexes that have waiting jobs, and its own snapshot. Every job carries the id of the transaction that
-gave it its position. So a waiting job is either within the ranges or has an id that the snapshot did not see, and the queries
-of `ranges.sql` read only those two sets. That holds for a survey of any age, and needs no notification.
-Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
+Postgres cannot remove dead entries meanwhile, so a query from the start of an index reads them all. Instead, a *survey* records
+the ranges of the indexes that have waiting jobs, and the survey's own snapshot. Every job carries the id of the transaction
+that gave the job its position in the index. So a waiting job is either within the ranges, or has a transaction id that the
+snapshot did not see. The queries of `ranges.sql` read only those two sets of jobs. This works with a survey of any age, and
+needs no notification. Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
 
-The jobs of a paused or unknown task are in a claim's way like dead entries. Claims that skip tasks therefore have a survey of
-their own, whose ranges leave those tasks out. So have the releases of held jobs that skip tasks.
+A claim has to read past the jobs of a paused or unknown task, just as it reads past dead entries. Claims that skip tasks
+therefore have a survey of their own, whose ranges leave those tasks out. Releases of held jobs that skip tasks also have
+surveys of their own.
 """
 
 from __future__ import annotations
@@ -29,9 +30,10 @@ from rota.stores.sql.rows import MERGE_FROM, as_json
 _CHECK_INTERVAL = 2.0
 """The least seconds between checks for an old snapshot."""
 _CONNECTIONS_PER_CALL = 20
-"""A check reads a row for each of the server's connections. For each this many, one more call must come before the next check.
+"""For every this many connections of the server, one more call of `update` must pass between two checks.
 
-Otherwise the checks of idle workers would cost the square of their number.
+A check reads a row for each connection. Without this spacing, the cost of idle workers' checks would grow with the square of
+the number of workers.
 """
 _MAX_LINGER = 90.0
 """The most seconds for which ranges outlast the snapshot. The dead entries stay until autovacuum comes."""
@@ -47,7 +49,7 @@ _RANGES_PER_PRIORITY = 4
 _MAX_PARTITIONS = 50
 """A survey covers the held jobs of this many partitions, those that were used most often."""
 _MAX_HELD_RANGES = 100
-"""A partition with this many ranges does without them."""
+"""A partition with this many ranges is treated as not surveyed."""
 
 _CLAIMS = {
     "claim": "claim",
@@ -69,6 +71,7 @@ _SURVEYED = ("snapshot", "first_due", "first_expiry", "first_link")
 """The first columns of a survey, which become parameters of the same names."""
 
 
+# The index entries of one queue and priority, from the entry (`due`, `id`) up to the due time `last_due`.
 class Range(NamedTuple):
     queue: str
     priority: int
@@ -91,8 +94,8 @@ class _Survey(NamedTuple):
 class Ranges:
     """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool.
 
-    With `skip`, the survey is always needed, and serves only the claims that have this parameter. `skip_held` is the same
-    for the releases of held jobs.
+    An instance with `skip` serves only the claims whose `skip` parameter has the same value. An instance with `skip_held`
+    likewise serves only the releases of held jobs that skip those tasks. Both kinds always need a survey.
     """
 
     def __init__(self, read: Callable[[str, Params], list[Row]], skip: str | None = None, skip_held: str | None = None) -> None:
@@ -113,7 +116,9 @@ class Ranges:
         self._held_since = math.inf
         """When a check first found the old snapshot, or infinity if the last check found none."""
         self._calls_until_check = 0
+        # The next transaction id as of the last check. A snapshot from before this id counts as old at the next check.
         self._mark: str | None = None
+        # Identifies the server's run as of the last check.
         self._server: str | None = None
         self._uses: dict[_Partition, float] = {}
         """How often each partition was used lately. Threads may lose each other's counts."""
@@ -131,6 +136,7 @@ class Ranges:
             ranges.update()
             if not ranges._uses:
                 self._skipping_held.pop(skip, None)
+        # Another thread is already updating the survey.
         if not self._lock.acquire(blocking=False):
             return
         try:
@@ -142,9 +148,11 @@ class Ranges:
             if now >= self._needed_until:
                 self._drop()
             elif now >= self._full_survey_at:
+                # A full survey reads the whole indexes. One range more than the maximum shows that there are too many.
                 self._renew("survey", {"limit": _MAX_RANGES + 1}, {})
                 self._full_survey_at = now + max(_FULL_SURVEY_INTERVAL, (monotonic() - now) / _FULL_SURVEY_SHARE)
             elif self._survey is not None and now >= self._survey.stale_at:
+                # A renewal reads only the known ranges and the jobs that have changed since.
                 self._renew("survey" + IN_RANGES, self._survey.params, self._survey.held)
         finally:
             self._lock.release()
@@ -212,6 +220,7 @@ class Ranges:
         self._calls_until_check = connections // _CONNECTIONS_PER_CALL
         if held:
             self._held_since = min(self._held_since, now)
+            # The survey outlasts the snapshot by as long as the snapshot has been held, up to `_MAX_LINGER`.
             linger = min(now - self._held_since, _MAX_LINGER)
             self._needed_until = max(self._needed_until, self._check_at + linger)
         else:
@@ -267,7 +276,10 @@ def _partitions(params: Params) -> list[_Partition]:
 
 
 def _parse_held(found: str, partitions: Iterable[_Partition]) -> _Held:
-    """Return the ranges of each surveyed partition, except one that has so many that the survey may have left some out."""
+    """Return the ranges of each surveyed partition.
+
+    A partition with `_MAX_HELD_RANGES` ranges is omitted, because the survey may have stopped before its last range.
+    """
     held: dict[_Partition, list[Range]] = {partition: [] for partition in partitions}
     for name, key, each in msgspec.json.decode(found, type=list[tuple[str, str, Range]]):
         held[name, key].append(each)
@@ -275,7 +287,7 @@ def _parse_held(found: str, partitions: Iterable[_Partition]) -> _Held:
 
 
 def _held_json(held: _Held, partitions: Iterable[_Partition]) -> str:
-    """Encode the ranges of those of these partitions that were surveyed, by limit and key."""
+    """Encode the ranges by limit and key, for each of `partitions` that was surveyed."""
     by_limit: dict[str, dict[str, Sequence[Range]]] = {}
     for name, key in partitions:
         if (name, key) in held:

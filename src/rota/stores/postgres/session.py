@@ -34,6 +34,7 @@ class Session:
             limit = ("set_lock_timeout", {"timeout": self.lock_timeout})
             self._pipeline.send(self.queries, [*calls[:at], limit, *calls[at:]], durable)
             results = self._pipeline.results()
+            # The caller expects no result for the added setting.
             del results[at]
             return results
         self._pipeline.send(self.queries, calls, durable)
@@ -58,7 +59,10 @@ class Session:
                 connection.backend.pid = None
 
     def _pin_backend(self) -> None:
-        """Set up a transaction behind a pooler, and note its backend: psycopg's statements lack the marker that finds it."""
+        """Set up a transaction behind a pooler, and record the process id of its backend.
+
+        The deadline's probe needs the id, because the statements that psycopg sends lack the connection's marker.
+        """
         connection = self._pipeline.driver()
         cursor = connection.execute(f"{POOLED_SETTINGS}; select pg_backend_pid()")
         cursor.nextset()

@@ -164,6 +164,7 @@ class PostgresStore(SqlStore):
             if (following := remaining.head) is not None:
                 return self._database.insert(chain(first, [following], remaining.rest), now)
             jobs = first
+        # Only a job with a key, a sequence or a request can have to wait for another transaction's lock.
         for job in jobs:
             if job.key is not None or job.sequence is not None or job.request:
                 return self._patiently(lambda store: store.insert(jobs, now))
@@ -208,7 +209,11 @@ class PostgresStore(SqlStore):
     def append_links(
         self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
     ) -> Appended:
-        """Always durable: the worker outlives a crash of the server, and would go on behind the lost items."""
+        """Append durably, whatever `durable` says.
+
+        The worker outlives a crash of the server. If the crash lost items, the worker would continue after them and leave a
+        gap.
+        """
         return self._try(lambda store: store.append_links(worker, job, claim, known, links, True), _BRIEF)
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
@@ -219,6 +224,7 @@ class PostgresStore(SqlStore):
 
     def full_disk(self) -> str | None:
         try:
+            # Make the server write a small temporary file, which fails if its disk is full.
             self._database.send([("little_memory", {}), ("spill", {})])
         except StoreUnavailable as error:
             if isinstance(error.__cause__, psycopg.errors.DiskFull):
@@ -228,7 +234,11 @@ class PostgresStore(SqlStore):
         return None
 
     def _patiently(self, call: Callable[[SqlStore], T]) -> T:
-        """Make the call, waiting for locks as long as the database's settings allow."""
+        """Make the call, waiting for locks as long as the database's settings allow.
+
+        After a brief first try, one call at a time may wait in the server, if a connection is spare. Other calls poll. The loop
+        ends when a try succeeds, or raises `Locked` when the database's own timeout has passed.
+        """
         began = monotonic()
         lock_timeout = _BRIEF
         while True:

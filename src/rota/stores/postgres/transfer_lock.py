@@ -86,6 +86,8 @@ class TransferLocker:
             f"{sql_literal(body)}"
         )
         self._execute(f"comment on function {self._function}() is {sql_literal(to_json(lock))}")
+        # The triggers of the existing lock already call the function. Otherwise create them. A transaction that has set
+        # `rota.lifted`, as `bypass_transfer_lock` does, is exempt.
         if existing is not None:
             return
         for table in TABLES:

@@ -76,6 +76,7 @@ class PostgresUrl(Struct, frozen=True):
             return self.redacted.partition("://")[2].partition("?")[0]
         ports = self.known.get("port", "").split(",")
         if len(ports) == 1:
+            # A single port applies to every host.
             ports *= len(self.hosts)
         named = (_server(host, port) for host, port in zip(self.hosts, ports, strict=False))
         return f"{','.join(named)}/{self.known.get('dbname') or self.known.get('user') or ''}"
@@ -99,7 +100,8 @@ def read_url(url: str) -> PostgresUrl:
     for_libpq_without_secrets = [part for name, part in named if name not in _ROTA_OPTIONS and name not in _SECRET]
     _check_no_stray_password(user, password, where, without_secrets)
 
-    # After an unescaped & or ? the rest of a password looks like a parameter.
+    # An error may quote a parameter's name only if the URL's query can hold no password: after an unescaped & or ?, the rest of
+    # a password looks like a parameter.
     quotable = "@" not in query and not any(name in _SECRET for name, _ in named)
     known = _parsed(_joined(scheme, user, "", where, for_libpq_without_secrets), quotable)
     conninfo = _joined(scheme, user, password, where, for_libpq)
@@ -109,6 +111,7 @@ def read_url(url: str) -> PostgresUrl:
         _raise_unreadable()
 
     hosts, _, database = where.partition("/")
+    # With an unescaped / in the password, `user:pass/word@host` parses as the host `user:pass` and the database `word@host`.
     may_have_password = bool(password) or (user is None and ":" in hosts)
     if "@" in database and may_have_password:
         redacted = f"{scheme}…@{database.rpartition('@')[2]}"

@@ -13,7 +13,10 @@ from rota.stores.postgres.session import Session
 
 
 class PostgresWatch:
-    """A `JobWatch` that lists its jobs in a table, which a trigger reads when jobs finish, whatever version finishes them."""
+    """A `JobWatch` that lists its jobs in the table `rota_watches`.
+
+    A trigger reads the table when jobs finish and notifies the listener, so it works whichever version of Rota finishes them.
+    """
 
     def __init__(self, pool: Pool, queries: Queries) -> None:
         if pool.pooled:

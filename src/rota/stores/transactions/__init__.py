@@ -66,7 +66,7 @@ def needs_thread(connection: object) -> bool:
 
 
 def any_adapter(connection: object) -> Any:
-    """Like `adapter_for`, also for the connection of an `@app.transaction`."""
+    """Like `adapter_for`, but also accept the connection of an `@app.transaction`, which is its own adapter."""
     if isinstance(connection, TwoWayAdapter):
         return connection
     return adapter_for(connection)
@@ -114,6 +114,7 @@ def checked_dialect(store: Store, adapter: ConnectionAdapter) -> Dialect:
         try:
             adapter.check(dialect)
         except Unverified:
+            # The dialect's record of the store's database is missing or may be out of date. Read it again, and check once more.
             dialect.learn()
             adapter.check(dialect)
     except (WrongDatabase, NotSupported):
@@ -199,6 +200,7 @@ def _adapter_of_type(cls: type) -> Callable[[Any], ConnectionAdapter | AsyncConn
 
 def _unwrapped(connection: object) -> object:
     """Return the connection behind the proxies of tracing libraries, so that all proxies share one lock."""
+    # A transparent proxy reports its target's class as `__class__`, whereas `type` shows the proxy's own class.
     while type(connection) is not connection.__class__:
         inner = getattr(connection, "__wrapped__", None)
         if inner is connection or not isinstance(inner, connection.__class__):

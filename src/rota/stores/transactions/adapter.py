@@ -14,6 +14,7 @@ if TYPE_CHECKING:  # loaded by the first enqueue on a connection
     from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
+# A hook that raises, in order to reject a statement of an aborted transaction.
 Refuse = Callable[..., NoReturn]
 
 
@@ -114,7 +115,10 @@ class Deferring(TwoWayAdapter):
 
 
 class Watch:
-    """Observes the transaction of an `@app.transaction`. Only `abort` does I/O. An unknown driver shows nothing."""
+    """Observes the transaction of an `@app.transaction`. Only `abort` does I/O.
+
+    Drivers' adapters subclass it. The base class also serves an unknown driver, about whose transaction it reports nothing.
+    """
 
     def __init__(self, transaction: Uncommitted | None = None) -> None:
         self.transaction = transaction
@@ -149,7 +153,10 @@ class Watch:
         return False
 
     def late_use(self) -> Callable[[], bool]:
-        """Just before the commit, return a function that tells later whether the work has left more to commit."""
+        """Return a function that tells whether the work has used the connection after the commit, and left that uncommitted.
+
+        Call this method just before the commit, and the returned function afterwards.
+        """
         return lambda: False
 
     def driver_connection(self) -> object | None:
@@ -162,7 +169,8 @@ class Watch:
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         """From another thread, end the transaction and its running query. Return whether that was possible.
 
-        A library that would go on in a new transaction calls `refuse` instead, until `undo` closes.
+        Some libraries would run later statements in a new transaction. For those, `refuse` is installed as a hook that rejects
+        each statement, until `undo` closes.
         """
         return False
 
@@ -171,7 +179,10 @@ class Watch:
 
 
 def execute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:
-    """Execute the statements that the steps yield and return their result. Errors are thrown into the generator."""
+    """Execute the statements that the steps yield and return their result. Errors are thrown into the generator.
+
+    Each call is a query's name and its parameters. The loop ends when the steps raise `StopIteration` with their result.
+    """
     try:
         call = next(steps)
         while True:
@@ -213,6 +224,7 @@ def if_needed(check: Steps[None]) -> Steps[None] | None:
     return None if first is None else _resumed(check, first)
 
 
+# Continues a generator whose first call, `call`, has already been taken from it.
 def _resumed(steps: Steps[None], call: Call) -> Steps[None]:
     with suppress(StopIteration):
         while True:

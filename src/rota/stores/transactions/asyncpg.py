@@ -47,7 +47,11 @@ class AsyncpgConnection:
             raise dialect.meaning(error) from error
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
-        """A close is not followed: asyncpg commits each statement, and its `transaction()` block commits or rolls back."""
+        """Return the record of the open transaction, if there is one.
+
+        `close` need not be observed: asyncpg commits each statement, and its `transaction()` block always commits or rolls
+        back.
+        """
         if not self.native.is_in_transaction() or (connection := _unpooled(self.native)) is None:
             return None
         observe(connection, _Ending)
@@ -88,7 +92,7 @@ class _Watch(Watch):
 
 
 class _Ending:
-    """Overrides for a connection. Its `transaction()` blocks end through `execute` too."""
+    """Overrides `execute` to see a transaction end. asyncpg's `transaction()` blocks also end through `execute`."""
 
     async def execute(self, query: str, *args: Any, **options: Any) -> Any:
         if (transaction := open_transactions.get(self)) is None:

@@ -31,6 +31,7 @@ def cancel_query(connection: Any) -> bool:
         if is_psycopg3 and _can_poll(driver):
             return _cancel_by_polling(driver, connection)
         parameters = connection.info.get_parameters() if is_psycopg3 else connection.info.dsn_parameters
+        # Only the blocking cancel is available. First make sure, on a new connection, that the server replies.
         _probe(driver, parameters | _login_of(connection))
         if is_psycopg3:
             connection.pgconn.get_cancel().cancel()
@@ -51,7 +52,10 @@ def guard_cancel(connection: Any, undo: ExitStack) -> None:
 
 
 def socket_of(connection: Any) -> socket.socket:
-    """Return a duplicate, because the driver may close its descriptor at any time, and another socket may get the number."""
+    """Return a duplicate of the connection's socket.
+
+    The driver may close its own descriptor at any time, and another socket may then get the same number.
+    """
     return socket.socket(fileno=socket.dup(connection.fileno()))
 
 
@@ -98,7 +102,7 @@ def _cancel_by_polling(psycopg: Any, connection: Any) -> bool:
 
 
 def _login_of(connection: Any) -> dict[str, Any]:
-    """Return the password, and the one address that the connection uses of those that its parameters allow."""
+    """Return the password and the address in use. The connection's parameters may allow several addresses."""
     info = connection.info
     login = {"host": info.host, "hostaddr": None, "port": info.port, "password": info.password}
     with socket_of(connection) as duplicate:

@@ -27,7 +27,7 @@ def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> 
 
 @contextmanager
 def _at_risk(connection: object, cause: object) -> Iterator[Uncommitted | None]:
-    """Stop following the connection, and yield its transaction if a close may discard jobs by accident."""
+    """Stop following the connection. Yield its transaction if the close may discard jobs by accident, or else `None`."""
     if (transaction := open_transactions.pop(connection, None)) is None:
         yield None
         return
@@ -54,6 +54,7 @@ class Closing:
     def close(self) -> None:
         cause = close_cause()
         try:
+            # Errors are suppressed, because the transaction may have failed or the connection may be broken.
             with _at_risk(self, cause) as transaction, suppress(Exception):  # it has failed, or the connection is broken
                 if transaction is not None:
                     adapter = self._rota_adapter(self)

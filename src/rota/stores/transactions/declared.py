@@ -45,7 +45,10 @@ class DeclaredConnection(TwoWayAdapter):
         return watch
 
     async def join(self, store: Store) -> bool:
-        """Return whether the store is in this database, and if so, prepare the transaction for its record."""
+        """Return whether the store is in this connection's database.
+
+        On SQLite this also takes the write lock, which the transaction needs in order to record the work as done.
+        """
         if not (implements(store, "prepare_steps") and implements(store, "finish_after")):
             return False
         try:
@@ -134,7 +137,7 @@ class DeclaredConnection(TwoWayAdapter):
 
 
 class AfterCommit(Deferring):
-    """Keeps what is sent in a transaction that the store cannot join."""
+    """Stands for a transaction that the store cannot join, and keeps the jobs and messages sent in it until the commit."""
 
     def __init__(self, name: str, watch: Watch, check_open: Callable[[], None]) -> None:
         self.name = name

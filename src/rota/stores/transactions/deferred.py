@@ -18,6 +18,7 @@ from rota.stores.base import Store
 
 log = logging.getLogger("rota")
 _MAX_LOGGED_JOBS = 20
+# How long `hold_back` delays a job.
 _HOLD: Micros = 10 * SECOND
 
 T = TypeVar("T")
@@ -72,7 +73,10 @@ class DeferredInsert(Deferred):
         self.stored = dict(zip((job.id for job in self.jobs), inserted, strict=True))
 
     def hold_back(self, ids: Container[str]) -> None:
-        """Keep workers from these jobs until a later callback has cancelled them. If that is rolled back, they start late."""
+        """Delay these jobs, so that no worker starts them before a later callback cancels them.
+
+        If the cancellation is rolled back, the jobs still run, but start late.
+        """
         soon = machine_now() + _HOLD
         jobs = list(self.jobs)
         for at, job in enumerate(jobs):
@@ -82,7 +86,11 @@ class DeferredInsert(Deferred):
         self.jobs = jobs
 
     def _after_holders(self, job: NewJob) -> NewJob:
-        """Make a job follow the holder of its parent's key, as it would have if the parent's enqueue had known of that."""
+        """Return the job with each parent replaced by the job that holds the parent's key.
+
+        A deferred enqueue returns a new id before it knows whether the key is taken. If the key was taken, no job has that id,
+        so the dependent job must wait for the key's holder instead.
+        """
         after = []
         args = job.args
         for dependency in job.after:
@@ -94,7 +102,11 @@ class DeferredInsert(Deferred):
 
 
 class DeferredCall(Deferred, Generic[T]):
-    """Any other write. `call` takes the ids of its `jobs`, and `what` completes "its …", as in "signal was not sent"."""
+    """A deferred write other than an insert.
+
+    `call` receives the ids of `jobs` as its arguments. `what` ends the warning "the transaction committed, but its …", for
+    example with "signal was not sent".
+    """
 
     result: T | None = None
     is_void = False
@@ -121,7 +133,10 @@ class DeferredCall(Deferred, Generic[T]):
 
 
 class JoinedChange:
-    """Records that the transaction itself has changed jobs. As an `on_commit` callback, it goes with a savepoint's rollback."""
+    """Records that the transaction itself has changed jobs.
+
+    It is an `on_commit` callback that does nothing, so that the rollback of a savepoint removes the record too.
+    """
 
     def __init__(self, jobs: Sequence[str]) -> None:
         self.jobs = jobs

@@ -1,7 +1,8 @@
 """Ends the transaction of a driver's connection that another thread is using.
 
-It cancels the query and drops the connection. `pg_terminate_backend` would need the session's process id, which takes a
-statement to learn, and which a pooler passes on to other clients. After a rollback, later statements could commit.
+Rota cancels the running query and drops the connection. Two alternatives do not work. `pg_terminate_backend` needs the
+session's process id, which takes a statement to learn, and a pooler passes that process on to other clients. A plain rollback
+would leave the connection usable, so the other thread's later statements could commit.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("rota")
 
+# Rolls back, begins a new transaction (`and chain`), and makes that one fail, so that it rejects all later statements.
 _ROLL_BACK_AND_FAIL = "rollback and chain; do $$ begin raise 'Rota has interrupted this transaction'; end $$"
 _ROLLED_BACK = ("P0001", "25P01")
 """The SQLSTATEs of that `raise`, and of that rollback if no transaction is open."""
@@ -62,9 +64,10 @@ def disconnect(connection: Any, undo: ExitStack) -> bool:
 
 
 def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
-    """End the transaction of a connection that nothing would replace. Blocks until the server replies.
+    """End the transaction but keep the connection, for a connection that nothing would replace if it were dropped.
 
-    The connection is left in a failed transaction, which has no locks and refuses the work's later statements.
+    Blocks until the server replies. The connection is left in a failed transaction, which has no locks and refuses the work's
+    later statements.
     """
     try:
         if uses_libpq(connection):
@@ -82,6 +85,8 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
 def wait_until_closed(connection: Any) -> bool:
     """Wait until the work's query has left a dropped psycopg connection, and return whether a pool would discard it."""
     with suppress(Exception):
+        # psycopg runs one statement at a time under a lock, so this empty statement waits for the work's query. It then fails
+        # on the dropped socket, which marks the connection as closed.
         connection.execute("")
     return bool(connection.closed)
 
@@ -141,6 +146,7 @@ async def _roll_back_asyncpg(connection: Any) -> None:
 
     try:
         async with timeout(cancel.TIMEOUT):
+            # On success the statement raises its deliberate error, which ends this loop. `roll_back` expects that error.
             while not connection.is_closed():
                 with suppress(sys.modules["asyncpg"].InterfaceError):  # another operation is in progress
                     await connection.execute(_ROLL_BACK_AND_FAIL)

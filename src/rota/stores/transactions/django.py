@@ -30,6 +30,7 @@ def pending_callbacks() -> list[Callable[[], object]]:
     """Return the `on_commit` callbacks of this thread's open transactions."""
     if not conf.settings.configured:
         return []
+    # Each entry of Django's `run_on_commit` starts with the ids of its savepoints and the callback.
     return [call for connection in connections.all(initialized_only=True) for _, call, *_ in connection.run_on_commit]
 
 
@@ -59,7 +60,10 @@ class DjangoConnection:
         return str(self.native.vendor)
 
     def activity(self) -> Activity:
-        """After `watching`, only the writes of that block count. On SQLite, earlier ones hold the store's lock."""
+        """Return what the connection has yet to commit. After `watching`, only the writes of the watched block count.
+
+        SQLite is the exception: an earlier write holds the store's write lock, so the transaction still counts as open.
+        """
         if not in_own_transaction(self.native):
             return Activity.NONE
         if self._written:
@@ -101,7 +105,7 @@ class DjangoConnection:
             raise dialect.meaning(error) from error
 
     def follow(self, *, in_test: bool) -> None:
-        """An atomic block always commits or rolls back."""
+        """Follow nothing: an atomic block always commits or rolls back, so it cannot discard jobs by accident."""
 
     def begin(self) -> Watch | None:
         if self.native.in_atomic_block and in_own_transaction(self.native):
@@ -171,7 +175,8 @@ class _Watch(Watch):
 
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         wrappers = self._connection.execute_wrappers
-        wrappers.insert(0, refuse)  # a block of `execute_wrapper` in the task's thread removes the last one
+        # Insert at the front, because an `execute_wrapper` block in the task's thread removes the last wrapper when it ends.
+        wrappers.insert(0, refuse)
         undo.callback(wrappers.remove, refuse)
         if self._connection.closed_in_transaction:
             return True
@@ -183,7 +188,9 @@ class _Watch(Watch):
         return True
 
     def close(self) -> None:
-        if self._thread is not threading.current_thread():  # the atomic block has ended this thread's connection instead
+        # If the block was begun in another thread, its exit here has acted on this thread's connection, and not on the watched
+        # one.
+        if self._thread is not threading.current_thread():
             self._connection.close()
         self._connection.dec_thread_sharing()
 

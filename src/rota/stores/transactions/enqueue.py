@@ -53,7 +53,8 @@ def insert(
             raise
     deferred = DeferredInsert(list(jobs), opened, adapter, now)
     after_commit(deferred)
-    store()  # under Django's `TestCase`, this inserts them
+    # Django's `TestCase` never commits. There, asking for the store again inserts the deferred jobs.
+    store()
     return [deferred.stored.get(job.id) or Inserted(job.id) for job in deferred.jobs]
 
 

@@ -31,9 +31,10 @@ def is_aborted(error: BaseException) -> bool:
 
 
 async def activity_of(value: object, *, blocking: bool) -> Activity | None:
-    """Return what a commit would write, or `None` if that is unknown. A transaction on Postgres is never only `OPEN`.
+    """Return what a commit would write, or `None` if that is unknown.
 
-    Raises `Aborted`. If `blocking`, the coroutine never yields.
+    On Postgres the server is asked, so the result is `WRITTEN` or `NONE`, and never `OPEN`. Raises `Aborted` if the transaction
+    has failed. If `blocking`, the coroutine never yields.
     """
     return await _inspect(value, _HAS_WRITTEN, blocking)
 
@@ -69,7 +70,10 @@ async def _inspect(value: object, query: str, blocking: bool) -> Activity | None
 
 
 async def set_marker(adapter: Any) -> bool:
-    """Set a savepoint if this database rolls a whole transaction back by itself, and then goes on with a new one."""
+    """Set a savepoint as a marker on a database of `_RESTARTING`, and return whether one was set.
+
+    If the database rolls the transaction back by itself, the savepoint disappears, and `release_marker` notices that.
+    """
     if adapter.system not in _RESTARTING:
         return False
     await _execute(adapter, "savepoint rota_work")

@@ -79,7 +79,8 @@ class JoinedStore(SqlStore):
     def around_job(self, is_open: Callable[[], bool]) -> Iterator[None]:
         """Keep a job's database error from breaking the transaction, as it would on Postgres.
 
-        The savepoint is never released, because that would also release one that the job's session still uses.
+        The query `mark` sets a savepoint before the job, and `back_to_mark` rolls back to it. The savepoint is never released,
+        because the release would also end any later savepoint that the job's session still uses.
         """
         database = self._joined
         if database.kind != "postgres":
@@ -90,8 +91,10 @@ class JoinedStore(SqlStore):
         yield
         try:
             if is_open():
+                # Any query would do: it raises if the job has left the transaction in a failed state.
                 database.read("needs", {})
         except StoreError:
+            # If the job has left a SQLAlchemy savepoint open, roll that one back, so that SQLAlchemy knows of the rollback.
             if (savepoint := database.savepoint()) not in (None, before):
                 database.on_connection(savepoint.rollback)
             else:
@@ -135,6 +138,7 @@ class _ChangingStore(JoinedStore):
                 raise _HasRunningJobs
             return changed | running
 
+        # Each failed attempt adds jobs to `running`, so an attempt eventually finds no more and returns.
         while True:
             with suppress(_HasRunningJobs):
                 changed = self._joined.transaction(attempt)
@@ -187,6 +191,7 @@ class _JoinedDatabase:
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         self._check_may_block()
         with self._lock:
+            # `mark` sets a savepoint, `back_to_mark` rolls back to it, and `unmark` releases it.
             self.run("mark")
             try:
                 result = func(self.read)
@@ -226,7 +231,7 @@ class _JoinedDatabase:
         return connection.get_nested_transaction() if hasattr(connection, "get_nested_transaction") else None
 
     def on_connection(self, call: Callable[[], T]) -> T:
-        """Make a blocking call to the connection. One of async SQLAlchemy works only in a greenlet on its loop."""
+        """Make a blocking call to the connection. An async SQLAlchemy connection needs a greenlet on its event loop."""
         if not self._is_async():
             return call()
         from sqlalchemy.util import greenlet_spawn

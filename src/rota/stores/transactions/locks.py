@@ -18,7 +18,10 @@ if TYPE_CHECKING:  # synchronous callers do not need asyncio
 _guard = threading.Lock()
 _thread_locks: WeakValueDictionary[int, threading.RLock] = WeakValueDictionary()
 _async_locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
-"""Keyed by `id`, since not every connection supports weak references. Holders and waiters keep lock and connection alive."""
+"""Both dictionaries are keyed by the connection's `id`, since not every connection supports weak references.
+
+A caller that holds or waits for a lock keeps both the lock and the connection alive, so the id is not reused meanwhile.
+"""
 
 
 def _reset_after_fork() -> None:

@@ -58,7 +58,8 @@ class PsycopgConnection:
         if _is_autocommit(self.native):
             return None
         if self.activity() is Activity.NONE:
-            self.native.execute("")  # psycopg begins a transaction first
+            # psycopg sends BEGIN before any statement, even an empty one.
+            self.native.execute("")
         return _Watch(self.follow(in_test=False), self.native)
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -145,7 +146,7 @@ class _Watch(Watch):
         _begun_by.pop(self._connection, None)
 
         def is_used() -> bool:
-            """A pool may have given the connection to other work."""
+            """Count only a transaction that this thread or task began: a pool may have given the connection to other work."""
             if (connection := reference()) is None:
                 return False
             return _activity(connection) is Activity.OPEN and _begun_by.get(connection) == id(current_thread_or_task())
@@ -168,7 +169,7 @@ class _Watch(Watch):
 
 class _Commands:
     def _exec_command(self, command: Any, *args: Any, **kwargs: Any) -> Any:
-        """psycopg's private method, because no public one shows the commit of a `transaction()` block."""
+        """Override psycopg's private method, because no public method shows the commit of a `transaction()` block."""
         if isinstance(command, bytes) and (transaction := open_transactions.get(self)) is not None:
             if command == b"COMMIT" and has_failed(self):
                 transaction.report_failed()

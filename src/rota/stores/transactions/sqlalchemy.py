@@ -49,9 +49,13 @@ _IN_FAILED_TRANSACTION = "25P02"
 _NO_STREAMING = {"stream_results": False, "yield_per": None}
 """Overrides the caller's streaming options, since a server-side cursor can only read."""
 _async_close_cause: ContextVar[object] = ContextVar("rota_async_close_cause", default=DELIBERATE)
-"""Why an async session or connection is closing. Its own task and greenlet cannot see the caller's exception."""
+"""Why an async session or connection is closing.
+
+The close runs in a separate task and greenlet, which cannot see the caller's exception.
+"""
 _text = lru_cache(text)
-"""SQLAlchemy would parse a statement, and compute its cache key, for each new object."""
+"""Reuses the object for each statement, because SQLAlchemy parses every new object and computes its cache key."""
+# A connection's lock is held while `_abort` runs, so that the connection's `close` waits for the abort.
 _abort_locks: WeakKeyDictionary[object, threading.Lock] = WeakKeyDictionary()
 
 
@@ -95,6 +99,7 @@ class SqlalchemyConnection:
         if (transaction := open_transactions.get(connection)) is None:
             transaction = open_transactions[connection] = Uncommitted(ref(connection), _driver_in_transaction)
             root = connection.get_transaction()
+            # Report the jobs if the transaction is garbage-collected without having ended.
             finalize(root, transaction.abandon)
             observe(root, _Ending)
         transaction.savepoint = _observed_savepoint(connection)
@@ -234,7 +239,7 @@ class _Watch(Watch):
             event.listen(connection, "after_cursor_execute", self._executed)
 
     def has_ended(self) -> bool:
-        """The driver has no transaction until the first statement."""
+        """Return whether an end was seen. An idle driver proves nothing, because it begins only at the first statement."""
         return self._ended_by_statement or (self.transaction is not None and self.transaction.ended)
 
     def late_use(self) -> Callable[[], bool]:
@@ -285,7 +290,7 @@ class _SessionWatch(Watch):
         return self._session is not None and not self._session.is_active
 
     def is_discarded(self) -> bool:
-        """The session's connection may have been committed directly."""
+        """Return whether no commit was seen, neither of the session nor directly of its connection."""
         by_connection = self.transaction is not None and self.transaction.ended and not self.transaction.is_discarded
         return not (self._has_committed() or by_connection)
 
@@ -346,9 +351,10 @@ class _SessionWatch(Watch):
         return [each for each in _connections_of(self._root) if each is not own and each.in_transaction()]
 
     def _commit_others(self) -> None:
-        """SQLAlchemy commits a session's connections in any order, but the one that marks the work as done must be the last.
+        """Commit the session's other connections, before the connection that records the work as done.
 
-        Its own commit of the others then finds nothing to do.
+        That record must commit last, and SQLAlchemy commits a session's connections in any order. SQLAlchemy's own commit of
+        the other connections then finds nothing to do.
         """
         for each in self._others():
             if isinstance(each.get_transaction(), TwoPhaseTransaction):  # it is prepared, so a failure loses nothing
@@ -361,7 +367,7 @@ class _SessionWatch(Watch):
 
 
 class _Ending:
-    """Overrides for a connection's transaction or savepoint, through which sessions end theirs too."""
+    """Overrides for a connection's transaction or savepoint. A session also ends its transactions through these methods."""
 
     connection: Connection
     is_active: bool
@@ -393,7 +399,10 @@ class _Ending:
         return isinstance(self, NestedTransaction)
 
     def _drop(self, cause: object = DELIBERATE, *, is_commit: bool = False) -> None:
-        """Forget the jobs of this transaction or savepoint."""
+        """Forget the jobs of this transaction or savepoint.
+
+        Jobs that `cause` does not excuse are reported as discarded by accident.
+        """
         transaction = open_transactions.get(self.connection) if self.is_active else None
         if transaction is None:
             return
@@ -448,14 +457,18 @@ async def _closed(closing: Awaitable[None], cause: object) -> None:
 
 
 def _connections_of(transaction: SessionTransaction | None) -> set[Connection]:
-    """SQLAlchemy has no public list, and its events would miss a connection that was used before the function's `yield`."""
+    """Return the connections that a session's transaction uses.
+
+    This reads a private attribute. SQLAlchemy has no public list, and its events would miss a connection that the
+    `@app.transaction` function used before its `yield`.
+    """
     if transaction is None:
         return set()
     return {connection for connection, *_ in list(transaction._connections.values())}
 
 
 def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refuse, undo: ExitStack) -> bool:
-    """See `Watch.abort`. After a rollback, SQLAlchemy would reconnect."""
+    """Implement `Watch.abort`. Later statements are refused, because SQLAlchemy would reconnect after a rollback."""
     _listen(connection, "before_cursor_execute", refuse, undo)
     with _abort_locks.setdefault(connection, threading.Lock()):
         observe(connection, _Aborting)

@@ -18,7 +18,7 @@ from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 T = TypeVar("T")
 
 _ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|(rollback))\b", re.IGNORECASE | re.DOTALL).match
-"""Matches a statement that ends a transaction or, with its first group, a savepoint."""
+"""Matches a statement that ends a transaction or savepoint. Group 1 is set for a savepoint, and group 2 for a full rollback."""
 
 
 class SqliteConnection:
@@ -44,7 +44,8 @@ class SqliteConnection:
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         """Follow the open transaction, but only in tests and for `begin`.
 
-        sqlite3 reports a rollback only to the connection's single trace callback, which the program may be using.
+        sqlite3 reports a rollback only to the connection's trace callback. A connection has just one, so following a
+        transaction replaces any callback that the program has set.
         """
         if not (in_test and self.native.in_transaction):
             return None
@@ -57,6 +58,7 @@ class SqliteConnection:
             return None
         if begin is not None:
             self.native.execute(begin)
+        # A declared transaction is always followed, so `in_test` is passed outside tests too.
         return _Watch(self.follow(in_test=True))
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -108,6 +110,7 @@ class _Trace:
         def marker() -> None:
             """A SQL function that nothing calls. SQLite frees it when the connection closes."""
 
+        # sqlite3 has no hook for a close, but the close frees `marker`, which runs this finalizer.
         connection.create_function("rota_marker", 0, marker)
         finalize(marker, self._closed, id(connection)).atexit = False
         _traces[id(connection)] = self
@@ -116,7 +119,8 @@ class _Trace:
         connection.set_trace_callback(self._executed)
         if self._transaction is None or self._transaction.ended:
             self._transaction = Uncommitted(lambda: connection, lambda each: each.in_transaction)
-        self._transaction.connection = lambda: connection  # it has no weak references, so each test's end drops this one
+        # A sqlite3 connection supports no weak references. This strong one is dropped by `release`, and so is set again here.
+        self._transaction.connection = lambda: connection
         return self._transaction
 
     def _executed(self, statement: str) -> None:

@@ -1,6 +1,7 @@
 """Makes a process's declared transactions on one database wait for each other, in order.
 
-SQLite's own lock is not fair, gives up after the connection's timeout, and would block the event loop of its holder.
+SQLite's own lock does not suffice. It is not fair, and a wait for it ends at the connection's timeout. A waiter could also
+block the event loop that the lock's holder needs in order to finish.
 """
 
 from __future__ import annotations

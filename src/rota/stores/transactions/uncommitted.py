@@ -1,8 +1,11 @@
-"""Follows the jobs, messages and signals in a caller's transaction, and reports those that its end discards by accident.
+"""Follows the jobs, messages and signals in a caller's transaction, and reports any that are discarded by accident.
 
-An accident is the commit of a failed transaction, or an end with no commit, no explicit rollback and no exception in flight.
-The latter gets only a warning, because an exception that was handled earlier leaves no trace. No driver has an event that tells
-a rollback from a close, so `observe` overrides those methods, on the objects that carry jobs and on no others.
+There are two kinds of accident. One is the commit of a failed transaction. The other is a transaction that ends with no commit,
+no explicit rollback and no exception in flight. The second kind gets only a warning, because the cause may be an exception that
+was handled earlier and has left no trace.
+
+No driver has an event that tells a rollback from a close. So `observe` overrides `rollback` and `close`, only on the objects
+that carry jobs.
 """
 
 from __future__ import annotations
@@ -88,7 +91,10 @@ class Write:
     """Identifies the exceptions that were being handled at the time."""
 
     def is_accident(self, cause: object) -> bool:
-        """Return whether a close with this `close_cause` discards the jobs by accident."""
+        """Return whether a close with this `close_cause` discards the jobs by accident.
+
+        An exception excuses the close only if it is new. An exception that was already being handled at the write does not.
+        """
         return cause is None or cause in self.handling
 
     def __str__(self) -> str:
@@ -152,7 +158,7 @@ class Uncommitted:
         self.calls.clear()
 
     def release(self) -> None:
-        """Stop keeping a connection alive that has no weak references."""
+        """Drop the strong reference that is kept to a connection that supports no weak references."""
         if not isinstance(self.connection, ref):
             self.connection = lambda: None
 

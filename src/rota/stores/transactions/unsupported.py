@@ -12,7 +12,11 @@ from rota.stores.transactions.uncommitted import has_failed
 
 
 def watch_unsupported(value: object) -> Watch:
-    """psycopg2 and psycopg turn the commit of an aborted transaction into a rollback, without an error."""
+    """Return a watch for the value that the function yielded.
+
+    psycopg2 and psycopg turn the commit of an aborted transaction into a rollback, without an error. So their connections get a
+    watch that detects a failed transaction.
+    """
     if uses_libpq(value):
         return _LibpqWatch(getattr(value, "connection", value))  # it may be a cursor
     return Watch()

@@ -16,6 +16,7 @@ _TABLE = re.compile(
     r"key_sizes|pruning|carry_\w+|track_debounced|"
     r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|stored_schedules|notify_watchers|enqueue|mark_changed)\b"
 )
+# Matches `:name` and `in :name`, but not the cast `::type`.
 _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch
 
@@ -98,6 +99,7 @@ class Queries:
         query = self._cache.get(name)
         if query is None:
             source = jit.QUERIES.get(name) or queries.load("postgres")[name]
+            # These two are constants of the store, so they are written into the text and not sent as parameters.
             text = source.replace(":channel", f"'{self.channel}'").replace(":notifies", str(self._notify).lower())
             query = Query(name, text, self.qualify)
             self._cache[name] = query

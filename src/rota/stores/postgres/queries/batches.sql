@@ -7,15 +7,19 @@ greatest
 least
 
 -- fragment: wait_text
+-- The text of `Group.wait`. An item's context begins with `{"rota.batch":["<32 digits>",<size>,<wait>]`, so character 49 is the
+-- quote after the group's id, and the wait is the third comma-separated part from there.
 split_part(split_part(substr(context, 49, 40), ']', 1), ',', 3)
 
 -- fragment: stored_wait
--- A regular expression would take a quarter of the time of an item's claim.
+-- The wait as a number, or null unless it has 1 to 18 digits, which always fit a bigint. The test uses `ltrim`, because a
+-- regular expression would take a quarter of the time of an item's claim.
 case when length({wait_text}) between 1 and 18 and ltrim({wait_text}, '0123456789') = '' then {wait_text}::bigint end
 
 -- name: insert_item
--- Insert one item, unless its id or key is taken. A scheduled one wakes nobody if another of its group is due first, because
--- workers read their timers again at that time. It must be more than `span` from now, so that this has committed by then.
+-- Insert one item, unless its id or key is taken, and wake workers for it. A scheduled item wakes nobody if another item of its
+-- group is due first, because workers read their timers again at that time. The earlier item must be due more than `span` from
+-- now, so that this insert has committed by then. `state || ''` keeps the planner from choosing an index on the state.
 {insert_item}
 returning case
     when state = 'scheduled' and (
@@ -49,8 +53,8 @@ where exists (select 1 from this_worker)
 returning {claimed_columns}
 
 -- name: start_full_batch
--- If a group has a full batch, queue an item to lead its call, and wake a worker. An insert names one of its own jobs, so
--- that the caller's transaction locks no other.
+-- If a group has a full batch, queue an item to lead its call, and wake a worker. After an insert, `job_id` is one of the
+-- inserted jobs, so that the caller's transaction locks no other job. Otherwise `job_id` is null, and the oldest item leads.
 with arrived as (
     update rota_jobs
     set state = 'queued', due = :now, leads = true

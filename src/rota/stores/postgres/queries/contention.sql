@@ -16,11 +16,12 @@ join pg_namespace as n on n.oid = c.relnamespace
 where n.nspname = :schema and c.relname = :table and has_schema_privilege(n.oid, 'usage')
 
 -- fragment: max_lock_suspects
+-- The most jobs that `locked_jobs` tests.
 1000
 
 -- name: locked_jobs
--- The waiting jobs with a key that another transaction has locked. Only a row that was locked at some time has an `xmax`, so
--- the test takes no lock on the others.
+-- The waiting jobs that have a key and are locked by another transaction. Only a row that was locked at some time has an
+-- `xmax`, so only such rows are suspects. The query tries to lock each suspect, and returns the suspects that it had to skip.
 with suspects as materialized (
     select id, queue, task, due
     from rota_jobs

@@ -1,6 +1,18 @@
 -- Postgres's queries for dependencies, steps and sequences.
 --
 -- Settling waits for no job's lock: a task may hold one for as long as its own transaction is open.
+--
+-- Three idioms steer the planner. `|| ''` keeps it from choosing an index on that column. `offset 0` keeps the planner from
+-- flattening a subquery into a join. `(select true from …)` is an `exists` that stays one index lookup per row; it is null if
+-- there is no match.
+--
+-- A link (see `Link`) connects a job to a parent whose outcome the job needs. A link with `n = 0` and a parent leads to the
+-- job's predecessor in a sequence, or to the earlier job with its debounce key. A link with `n > 0` and a parent leads to a job
+-- that it was enqueued after, or that one of its steps enqueued.
+--
+-- A link's stage is `new` until its parent is marked as awaited, and then `open`. It is `ended` once the parent has finished,
+-- and `counted` once the job's `waits` no longer includes it. It is `abandoned` if the job was cancelled and the parent, which
+-- a step enqueued, must be cancelled too.
 
 -- name: await_unlocked
 -- Like `await`, except for the jobs that are locked or shielded.
@@ -14,7 +26,8 @@ returning id
 select 1 where false
 
 -- name: lock_halted
--- Keep those of these jobs that are halted from being retried or deleted, except the ones that are locked, and return their ids.
+-- Lock the halted jobs among `ids`, so that they cannot be retried or deleted, and return their ids. A job that is already
+-- locked is skipped.
 select id from rota_history where id in :ids and halt and state || '' = 'failed' for share skip locked
 
 -- name: await_briefly_locked
@@ -45,8 +58,9 @@ link ->> 1
 (link ->> 6)::boolean
 
 -- name: put_links
--- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. A link
--- whose parent is gone keeps the outcome that it had. With `count`, one that has ended and cancels nothing is counted.
+-- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. `h` is the
+-- parent's row in the history, and is all null unless the parent has finished. A link whose parent is gone keeps the outcome
+-- that it had. With `count`, a link that has ended and does not cancel its job is stored as `counted` at once.
 insert into rota_links as l (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select {given_link.job}, {given_link.name}, {given_link.n}, {given_link.parent}, {given_link.is_strict}, {given_link.output},
        case when {given_link.awaited} and (h.state is null or {given_link.n} = 0) then 'open'
@@ -97,15 +111,17 @@ select 1 from rota_jobs where id in :ids and worker = :worker and claim = :numbe
 update rota_links set stage = :stage where ctid = any(:rowids::tid[])
 
 -- name: subtract_waits
--- Count links of these jobs: the number by id.
+-- Reduce the number of links that each of these jobs waits for. `entries` has the number to subtract, by job id.
 update rota_jobs set waits = waits - (:entries ->> (id::text))::integer where id in :ids
 
 -- fragment: max_sequence_locks
 100
 
 -- name: lock_sequences
--- Keep other transactions from adding to these sequences until this one ends, and return the isolation level. Many sequences
--- take one lock on all, since the server has room for only a few thousand locks.
+-- Keep other transactions from adding to these sequences until this transaction ends, and return the isolation level. The
+-- server has room for only a few thousand locks. So for many sequences the query takes one store-wide lock exclusively. For a
+-- few, it takes the store-wide lock in shared mode, and then one lock per sequence, in sorted order. The `||` only makes both
+-- calls part of one expression.
 select current_setting('transaction_isolation'),
        case when cardinality(:names) > {max_sequence_locks} then pg_advisory_xact_lock(hashtext('rota sequences'), scope)::text
             else pg_advisory_xact_lock_shared(hashtext('rota sequences'), scope)::text || (
@@ -145,8 +161,8 @@ where id = any(array(select parent from rota_links where parent in :ids and n > 
 (:entries -> (parent::text))
 
 -- name: end_dropped_links
--- Give the links whose parents `drop` has just deleted their outcomes: an `End` by id, unless
--- the job succeeded without a result.
+-- Set the outcome of each link whose parent `drop` has just deleted. `entries` has an `End` by parent id. A parent that
+-- succeeded without a result has no entry.
 update rota_links
 set outcome = coalesce({end_of_parent} ->> {end.state}, 'succeeded'),
     reason = case when {end_of_parent} ->> {end.state} <> 'succeeded'
@@ -166,8 +182,8 @@ from jsonb_array_elements(:entries) as link
 select set_config('lock_timeout', '20ms', true)
 
 -- name: link_unseen_predecessor
--- Above `read committed`, a debounced job may have a predecessor that the snapshot hides. Give it an ended link to the nil id,
--- so that `promote` looks in `predecessors` before it releases the job. Returns a row if it did.
+-- Above `read committed`, a debounced job may have a predecessor that the snapshot hides. Give the debounced job an ended link
+-- to the nil id, so that `promote` looks in `predecessors` before it releases the job. Returns a row if the link was added.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome)
 select :job_id, '', 0, '00000000-0000-0000-0000-000000000000', false, false, 'ended', 'succeeded'
 where current_setting('transaction_isolation') in ('repeatable read', 'serializable')

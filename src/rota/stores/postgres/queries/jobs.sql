@@ -8,6 +8,13 @@
 -- Three idioms steer the planner, here and in the other files. `offset 0` keeps a subquery from being flattened into a join.
 -- `(select true from …)` stays one index lookup per row, whereas `exists` may become a join. An expression such as `state || ''`
 -- or `look_at + 0` keeps the planner from choosing an index on that column.
+--
+-- `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are paused. `:never` is
+-- `rota.model.NEVER`, the due time of a job that waits for something other than time.
+--
+-- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
+-- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
+-- themselves.
 
 -- fragment: each_job
 -- The jobs of a batch, each as a JSON array of its fields.
@@ -154,7 +161,8 @@ select set_config('idle_in_transaction_session_timeout', :timeout, true)
 select set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', :timeout, true)
 
 -- fragment: worker_has_jobs
--- Whether jobs wait in the queues of the worker `w`.
+-- True if jobs wait in the queues of the worker `w`, and otherwise null. A worker with null `queues` is tested against all
+-- queues. Each `order by` matches the index of queued jobs.
 case when w.queues is null
      then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
      else (select true
@@ -203,9 +211,11 @@ coalesce(spared, 0) as spared
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
 -- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
 -- Queues are read one by one because, before PostgreSQL 17, a condition on an array of queues loses the index order.
--- Each queue is read from a position, [queue, priority, due, id], which is its start or where the last claim stopped. While any
--- transaction holds a snapshot, deleted jobs stay in the index, and a claim from its start scans them all. Higher priorities
--- still come first. A newer job that is due before the last claimed one is found by the next claim from the start.
+-- Each queue is read from a position, [queue, priority, due, id]: either the queue's start, or where the last claim stopped.
+-- Resuming saves time because, while any transaction holds a snapshot, deleted jobs stay in the index, and a claim from the
+-- start scans them all.
+-- Higher priorities than the position's still come first. A newer job that is due before the last claimed job is found by the
+-- next claim from the start.
 with this_worker as (select id from rota_workers where id = :worker for key share)
 update rota_jobs set {set_claimed}
 where id = any(array(
@@ -257,7 +267,8 @@ and {set_durability}
 returning {claimed_columns}
 
 -- name: lock_completed
--- Lock the jobs whose claim is current, in id order like every transaction that locks several: the claim by id.
+-- Lock the jobs whose claim is current. `ends` has the claim number by job id. The jobs are locked in id order, as in every
+-- transaction that locks several.
 select count(*)
 from (
     select 1
@@ -286,6 +297,8 @@ returning id
 
 -- name: drop
 -- Delete finished jobs that are not to be kept, if their claim is current.
+-- Their attempts and logs are deleted too. The links that wait for them end without an outcome, which `end_dropped_links` then
+-- sets.
 with done as (
     delete from rota_jobs where {current_claims} returning id, claim
 ), deleted_attempts as (
@@ -299,6 +312,7 @@ select id from done
 
 -- name: fail
 -- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
+-- An `End` with `only_halting` applies only to a job that has `halt` set.
 with done as (
     delete from rota_jobs
     where {current_claims} and (halt or {end_of_job} ->> {end.only_halting} is null)
@@ -326,8 +340,9 @@ returning id
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- A job without a wait keeps its due time. Snoozes and releases before its last 100 runs are forgotten.
--- A parked job is due `:never` if it has links to wait for, or listens. One that listens and was woken is queued.
+-- A job without a wait keeps its due time. The records of snoozes and releases before a job's last 100 runs are deleted.
+-- A parked job is due `:never` if it has links to wait for, or if it listens for a signal or message. A listening job that was
+-- `woken` during its run is queued at once.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
@@ -437,12 +452,14 @@ with requeued as ({requeue_finished} returning id)
 delete from rota_history where id = any(array(select id from requeued)) returning id
 
 -- fragment: final_state
--- What the index of finished jobs is on.
+-- The expression for a finished job's state that matches the index of finished jobs.
 state
 
 -- fragment: is_recent
 -- Whether a job was created in the last `span`. An id begins with its creation time in milliseconds, so the first condition
 -- lets the primary key narrow the search, with a margin of five seconds.
+-- The lower bound is a UUID made of that time, as 12 hexadecimal digits, and the smallest ending that a version 7 UUID can
+-- have.
 id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-000000000000')::uuid and created_at > :now - :span
 
 -- name: tables
@@ -477,7 +494,8 @@ join pg_namespace as n on n.oid = relnamespace
 where nspname = :schema and indisvalid
 
 -- name: try_lock_indexes
--- Allow one builder of indexes per schema, until the session ends. It never waits: the build would wait for its snapshot.
+-- Allow one builder of indexes per schema, until the session ends. The query never waits for the lock: a waiting query holds a
+-- snapshot, and the other session's build would in turn wait for that snapshot.
 select pg_try_advisory_lock(hashtext('rota indexes'), hashtext(:schema))
 
 -- name: try_lock_indexes_in_transaction
@@ -497,6 +515,8 @@ select set_config(name, '0', false) from pg_settings where name in ('statement_t
 
 -- name: migration_lock_holders
 -- The sessions that hold the migration lock.
+-- `pg_locks` shows an advisory lock with two keys as `objsubid = 2`, with the keys as the unsigned numbers `classid` and
+-- `objid`. The mask makes the hashes unsigned too. The last column is true for a prepared transaction, which has no process.
 select a.pid, a.usename, a.application_name, host(a.client_addr), a.state,
        to_char(a.xact_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS'), l.pid is null
 from pg_locks as l
@@ -510,6 +530,7 @@ where l.locktype = 'advisory' and l.granted and l.objsubid = 2
 
 -- name: table_lock_holders
 -- Other sessions that have a lock on a table, oldest transaction first.
+-- The columns are those of `migration_lock_holders`.
 select a.pid, a.usename, coalesce(nullif(a.application_name, ''), a.backend_type), host(a.client_addr), a.state,
        to_char(a.xact_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS'), l.pid is null
 from (select distinct pid from pg_locks where relation = to_regclass(:table) and granted) as l
@@ -603,8 +624,10 @@ where before < :max_bytes
 select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null
 
 -- fragment: permit_rows
--- The permit rows of the partition `r`, without reading the deleted ones that an old snapshot keeps. The search starts at the newest
--- numbered row, which is therefore not deleted while the partition is in use. If it is, the one before it is as correct.
+-- The permit rows of the partition `r`, without reading the deleted rows that an old snapshot keeps. The first part reads the
+-- rows without a `number`. The second part reads the numbered rows from `oldest` on, a lower bound that the newest numbered row
+-- records. The newest row is therefore marked `newest`, and is not deleted while the partition is in use. If it is deleted
+-- nonetheless, the bound in the row before it is also correct.
 (
     (select *, false as newest from rota_places where {is_permit_of_r} and number is null order by number)
     union all
@@ -617,16 +640,19 @@ select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::in
 
 -- fragment: is_permit_of_r
 -- Whether a permit row belongs to the partition `r`.
+-- The collation selects the index that includes `number`.
 name collate "C" = r.name and key collate "C" = r.key
 
 -- fragment: newest_permit_row
 select number, oldest from rota_places where {is_permit_of_r} and number is not null order by number desc limit 1
 
 -- fragment: next_number
--- Follows the `number`s of a partition's rows. The clock also puts it after those of deleted rows.
+-- The `number` for a partition's next permit row, which is above those of its existing rows. Using the clock also puts it above
+-- the numbers of deleted rows.
 greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
 
 -- fragment: holds_jobs
+-- Whether the partition `part` holds a job. `held_ranges.sql` has the other form.
 {has_held_job}
 
 -- fragment: has_held_job
@@ -701,6 +727,7 @@ look_at is null
 
 -- fragment: job_size
 -- A job's approximate size in bytes, with its attempts and logs.
+-- 500 and 200 are allowances for the other columns of a job and of an attempt.
 500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
     select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0))
     from rota_attempts

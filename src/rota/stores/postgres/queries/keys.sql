@@ -1,4 +1,6 @@
 -- Postgres's parts of the queries of lasting keys.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join, so that each lookup is one index scan.
 
 -- fragment: key_entries
 select entry ->> 0 as task, entry ->> 1 as key, (entry ->> 2)::uuid as job, (entry ->> 3)::bigint as created_at,
@@ -10,7 +12,7 @@ from jsonb_array_elements(:entries) as entry
 cross join lateral (select * from rota_keys where task = e.task and key = e.key offset 0) as k
 
 -- fragment: first_expired_keys
--- It skips those that an insert is taking.
+-- Selects the first `limit` expired keys, except the keys that an insert has locked in order to take them.
 ctid = any(array(select ctid from rota_keys where expires_at <= :now order by expires_at limit :limit for update skip locked))
 
 -- fragment: request_has_job
@@ -23,10 +25,10 @@ exists (
 )
 
 -- name: lock_holder
--- The same as `holder`, and keep a waiting job from being claimed until the transaction ends.
--- Claims skip a row that has this weakest of locks, and any number of transactions can share it. A running job is not locked,
--- because its worker would wait to finish it. The notification is unconditional: a worker that is busy now may skip the job
--- and be idle by the commit.
+-- Like `holder`, but also keep a waiting job from being claimed until the transaction ends. `for key share` is the weakest row
+-- lock: claims skip a row that has it, and any number of transactions can share it. A running job is not locked, because its
+-- worker would have to wait in order to finish the job. The notification is sent even if no worker is idle: a worker that is
+-- busy now may skip the locked job, and be idle by the commit.
 with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share)
 select id, case when :notifies then pg_notify(:channel, '')::text else '' end from waiting
 union all

@@ -1,4 +1,6 @@
 -- Postgres's queries for stored schedules.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join, so that each entry is one index lookup.
 
 -- name: stored_schedules
 -- The stored schedules with these keys: [task, name].
@@ -17,8 +19,9 @@ found.entry ->> 4
 found.entry ->> 5
 
 -- name: swap_stored_schedules
--- Update the schedules that still have their revision, and return the new ones: [task, name, revision, next run, new revision,
--- data]. It skips those that are locked, which a caller's transaction may keep for long.
+-- Update the schedules that still have the expected revision, and return their new revisions. An entry is [task, name,
+-- revision, next run, new revision, data]. Locked schedules are skipped, because a caller's transaction may keep its lock for
+-- long.
 update rota_stored_schedules as s
 set next_at = {swapped.next_at}, revision = {swapped.new_revision}, data = {swapped.data}
 from (

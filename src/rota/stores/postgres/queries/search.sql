@@ -1,9 +1,12 @@
 -- Postgres's queries for inspecting the store.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join.
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
 -- It reads through each state's index, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
 -- its jobs until the next vacuum. A scheduled job has no worker, so its index entry suffices.
+-- `'' || state` is the exact condition of the partial index `rota_jobs_scheduled_counts`, and so selects that index.
 select queue, task, {job_state}, count(*), min(due), 0
 from (
     (select queue, task, state, worker, due from rota_jobs where state = 'queued' order by queue, priority desc offset 0)
@@ -18,8 +21,9 @@ where '' || state = 'scheduled'
 group by queue, task
 
 -- name: permit_holders
--- The running jobs that hold a permit of a partition. Workers of earlier releases may only count their permits. The holders
--- are then that worker's jobs of the tasks under this limit that have no permit row for it.
+-- The running jobs that hold a permit of a partition. `recorded` has the jobs with stored permits. A worker of an earlier
+-- release may only count its permits, without naming the jobs. `counted` has each such worker with its tasks under this limit.
+-- A job of that worker and such a task is taken to be a holder, unless it has a stored permit for the limit.
 with recorded as materialized (
     select p.key, permit.job::uuid as id, permit.claim::integer as claim
     from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
@@ -62,7 +66,8 @@ select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
 collate "C" ~
 
 -- fragment: has_escape
--- In another encoding, a pattern's code points mean other letters.
+-- Whether a job's text may hide letters from a pattern: it has a JSON `\u` escape (`chr(92)` is the backslash), or the database
+-- is not in UTF-8. In another encoding, a pattern's code points mean other letters.
 (strpos(args, chr(92) || 'u') > 0 or strpos(context, chr(92) || 'u') > 0 or (select getdatabaseencoding() <> 'UTF8'))
 
 -- fragment: scan_summary
@@ -100,7 +105,8 @@ order by id
 limit :limit
 
 -- fragment: is_owned_match
--- Whether a job is the owner's, and matches the filter. With an equality, the planner could walk the primary key instead.
+-- Whether a job is the owner's, and matches the filter. The owner is compared with `>=` and `<`, because with an equality the
+-- planner could walk the primary key instead of an owner index.
 strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
 and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
 

@@ -7,12 +7,13 @@
 (shielded_claim is not distinct from claim and worker is not null)
 
 -- fragment: link_is_unshielded
--- Whether settling a link would change no shielded job. A new link changes its parent, and an ended one its own job.
+-- Whether settling a link would change no shielded job. Settling a new link changes the link's parent, and settling an ended
+-- link changes the job that owns the link.
 (select {is_shielded} from rota_jobs where id = case stage when 'new' then parent when 'ended' then job end) is not true
 
 -- name: shield_jobs
--- Raise or lower the shields of running jobs, given their claims by id, and return those that are locked. With `has_steps`,
--- it includes `mark_steps`.
+-- Raise or lower the shields of running jobs, and return the ids of the jobs that were skipped because they are locked.
+-- `entries` has the claim by job id. With `has_steps`, the query also does the work of `mark_steps`.
 with owned as materialized (
     select id from rota_jobs where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
 ), changed as (

@@ -42,6 +42,7 @@ from jsonb_array_elements(:jobs) as entry
 
 -- name: load_partitions
 -- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
+-- Each time keeps the later of the two values, and `used` goes with the later start. -1 stands for a missing time.
 with loaded as (
     insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
     select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,

@@ -3,9 +3,13 @@
 -- A notification takes a lock that all commits of the server share, and every worker that it wakes runs several queries. So new
 -- jobs wake only as many workers as they need, and none while all are busy. `:notifies` is the store's option `notify`.
 -- The function `rota_enqueue` has its own copy of these rules.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join. A timekeeper is one of the few idle workers that are
+-- woken for a timer, which is the time at which a job is due or expires.
 
 -- fragment: is_leased_idle
--- Whether a worker is idle and has a lease. That index skips the versions of its row that an old snapshot keeps.
+-- Whether a worker is idle and has a lease. The condition on the lease lets an index skip the old versions of the worker's row
+-- that an old snapshot keeps.
 asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
 
 -- fragment: any_idle
@@ -28,7 +32,8 @@ select pg_notify(:channel, '') where {any_idle}
 coalesce(queues::jsonb ? a.queue, not (excluded::jsonb ? a.queue), true)
 
 -- fragment: one_channel_per_job
--- The channels of one serving worker per due job, from a random one on. The array is doubled so that the slice can wrap around.
+-- The channels of one serving worker per due job. They are a slice of `serving` that starts at a random position. The array is
+-- doubled so that the slice can wrap around.
 (serving || serving)[floor(chance * servers)::integer + 1 : floor(chance * servers)::integer + least(a.jobs, servers)]
 
 -- fragment: standby_channels
@@ -42,12 +47,14 @@ case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
 
 -- fragment: channels_to_wake
 -- The channels to notify, as `channel`, for a row `a` with a `queue`, its number of newly due `jobs`, and `timer_in`, the time
--- until a job is due or expires.
---
--- Each due job wakes another worker of its queue, from a random one on, and a few go on standby. A timer wakes the timekeepers,
--- unless their polls will find it in time, with one poll to spare for the commit.
--- A worker without a `poll` is older or skips tasks: it keeps its own timers, and all workers go on standby. One that has no
--- channel either listens only to the shared one. One with a `poll` and no channel is behind a pooler and cannot be woken.
+-- until a job is due or expires. Each due job wakes a different worker of its queue, and a few workers go on standby. A timer
+-- wakes the timekeepers, unless their polls will find the timer in time, with one poll to spare for the commit.
+-- `w` sums up the idle workers, newest first, since channel names sort by age. Three kinds of worker need care:
+-- 1. A worker without a `poll` is of an older release, or skips tasks. It keeps its own timers. If there is such a worker
+-- (`mixed`), timers go to the shared channel, and all workers go on standby.
+-- 2. A worker with neither a `poll` nor a channel (`unaddressable`) listens only to the shared channel.
+-- 3. A worker with a `poll` and no channel is behind a pooler, and cannot be woken.
+-- If no idle worker has a lease, the shared channel wakes any idle worker whose lease has expired.
 lateral (
     select count(*) as idle, max(poll) as poll, random() as chance,
            bool_or(poll is null) as mixed, bool_or(poll is null and wake_channel is null) as unaddressable,
@@ -92,7 +99,8 @@ group by queue
 select count(pg_notify(channel, {payload})) from ({arrivals}) as a cross join {channels_to_wake}
 
 -- fragment: wake_for_promoted
--- The same, except for one job in each queue that the idle worker with the channel `claimant`, if any, is about to claim.
+-- Like `wake_for_arrived`, but wake one worker fewer for each queue of the idle worker whose channel is `claimant`, if there is
+-- one. That worker is about to claim anyway.
 select count(pg_notify(channel, ''))
 from (
     select queue, timer_in,
@@ -105,7 +113,8 @@ from (
 cross join {channels_to_wake}
 
 -- fragment: keeps_timers
--- Whether the idle worker with this channel is a timekeeper. A busy worker passes no channel, and always is.
+-- Whether the idle worker with this channel is a timekeeper, which it is if only a few idle workers are newer. A busy worker
+-- passes no channel, and always keeps its timers.
 select count(*) < {few}
 from (
     select 1
@@ -129,7 +138,8 @@ with arrived as (select {arrival_columns} from rota_jobs where id in :ids and wo
 {wake_for_arrived}
 
 -- name: wake_timekeepers
--- Make the timekeepers read their timers. Another worker may have become one, because this one stops.
+-- Make the timekeepers read their timers. This worker is stopping, so another worker may have become a timekeeper. The row `a`
+-- is a timer that is due now, without any jobs.
 select count(pg_notify(channel, ''))
 from (select '' as queue, 0 as jobs, 0 as timer_in) as a
 cross join {channels_to_wake}
@@ -141,7 +151,8 @@ set asleep = :asleep, wake_channel = :wake_channel, poll = :poll, notify = :noti
 where id = :worker and (asleep, wake_channel, poll) is distinct from (:asleep, :wake_channel, :poll)
 
 -- name: has_wakeup_to_pass
--- Whether jobs wait in the queues of this busy worker, which may have been the only one woken for them, while others are idle.
+-- Whether jobs wait in the queues of this busy worker while other workers are idle. This worker may have been the only one that
+-- was woken for those jobs.
 select true
 from rota_workers as w
 where id = :worker
@@ -149,7 +160,8 @@ where id = :worker
   and {worker_has_jobs}
 
 -- name: pass_on_wakeup
--- Wake one worker for each of these queues that this worker serves. It passes the wake-up on in turn once it is busy.
+-- Wake one idle worker for each of these queues that this worker serves. Once the woken worker is busy, it passes the wake-up
+-- on in the same way.
 select count(pg_notify(channel, ''))
 from (
     select queue, 1 as jobs, null::bigint as timer_in

@@ -8,8 +8,8 @@
 ((:entries -> (id::text)) ->> 1)::boolean
 
 -- name: record_starts
--- Record the starts of running jobs, if their claim is current: [claim, at most once] by id. An earlier start of a job that runs
--- at most once stays. Returns the claim under which each job started.
+-- Record the starts of running jobs, if their claim is current. `entries` has [claim, at most once] by job id. If a job that
+-- runs at most once has started before, the earlier start is kept. Returns the claim under which each job started.
 update rota_jobs
 set started = case when at_most_once then started else claim end,
     at_most_once = at_most_once or {start_entry.at_most_once}
@@ -33,9 +33,9 @@ where datname = current_database() and usename = session_user and starts_with(qu
   and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - :timeout::interval
 
 -- name: delete_workers
--- Delete those of these workers that have no jobs left, and return their ids. The permit counts of all are deleted. The few
--- jobs that remain, which an open transaction is finishing, get a permit in every partition in which they may have been
--- counted.
+-- Delete each of these workers that has no jobs left, and return the deleted ids. The permit counts (`rota_tallies`) of all the
+-- given workers are deleted. A few jobs may remain, because an open transaction is finishing them. Each such job gets a stored
+-- permit (`rota_places`) in every partition in which its worker may have counted it.
 with gone as (
     delete from rota_workers
     where id in :workers and id not in (select worker from rota_jobs where worker in :workers)

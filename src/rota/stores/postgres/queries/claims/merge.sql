@@ -1,5 +1,9 @@
 -- Postgres's claims from many queues. `claim` reads and locks `limit` jobs of every queue. These queries read one job of every
 -- queue, and lock only the jobs that they return.
+--
+-- The head of a queue is its first job in claim order. `offset 0` keeps the planner from flattening a subquery into a join.
+-- 9223372036854775807 is the largest bigint, and stands for no upper bound. `not array[queue, {all_queues}] &&
+-- {skipped_queues}` means that neither this queue nor all queues are paused.
 
 -- fragment: merged_queues
 -- Defines `merged`: the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
@@ -8,8 +12,8 @@ heads as materialized (
     {queue_heads}
     order by head.priority desc, head.due, head.id
 ),
--- Each round lists the first `wanted` jobs, of which earlier rounds listed `seen`. A round runs only if its rows are needed,
--- which after the first means that other transactions have locked jobs.
+-- Each round lists the first `wanted` jobs, of which earlier rounds have listed the first `seen`. A round runs only if its rows
+-- are needed. So a second round, which lists four times as many, runs only if other transactions have locked some listed jobs.
 rounds (wanted, seen, ids, queues) as (
     select 0::bigint, 0::bigint, '{}'::uuid[], '{}'::text[]
     union all
@@ -17,7 +21,8 @@ rounds (wanted, seen, ids, queues) as (
     from rounds
     cross join lateral (select greatest(:limit, 4 * rounds.wanted) as wanted offset 0) as n
     cross join lateral (
-        -- No job after the `wanted`th of any sample is needed. The first sample suits queues that were filled one after another.
+        -- Two samples of jobs give a `bound`: the first `wanted` jobs overall cannot come after the `wanted`th job of any
+        -- sample. The first sample reads queue after queue, which suits queues that were filled one after another.
         -- The second takes a share of each queue that may still have an earlier job, which suits queues that were filled in turns.
         with first_sample as materialized (
             select j.*
@@ -28,7 +33,8 @@ rounds (wanted, seen, ids, queues) as (
             ) as j
             limit n.wanted
         ), leading_queues as materialized (
-            -- The queues whose heads are not after the last job of that sample. Priorities descend, so they swap sides.
+            -- The queues whose heads do not come after `b`, the last job of the first sample. Priorities sort in descending
+            -- order, so the two priorities swap sides in the row comparison.
             select h.*
             from (select * from first_sample order by priority, due desc, id desc limit 1) as b
             join (select * from heads limit n.wanted) as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
@@ -63,6 +69,7 @@ rounds (wanted, seen, ids, queues) as (
             limit n.wanted
         ) as ordered
     ) as first
+    -- Stop once a round has found fewer jobs than it wanted, or if `limit` is 0.
     where cardinality(rounds.ids) = rounds.wanted and rounds.wanted < n.wanted
 ), merged as materialized (
     select locked.*

@@ -2,6 +2,7 @@
 
 -- fragment: first_jobs
 -- The jobs in `listed`, with the columns that show whether they are plain.
+-- `offset 0` keeps the planner from flattening a subquery into a join.
 select job.*
 from listed
 cross join lateral (select task, queue, priority, fair, held_limit from rota_jobs where id = listed.id offset 0) as job
@@ -10,8 +11,9 @@ cross join lateral (select task, queue, priority, fair, held_limit from rota_job
 (select count(*) from listed) = :limit
 
 -- fragment: ids_if_plain
--- Replaces `ids_within_max_bytes`. The check shares the claim's statement, so that it sees the jobs that are claimed. An update
--- of no rows returns nothing, so a setting carries the result to `plain_claim_status`.
+-- Replaces `ids_within_max_bytes`, and selects no ids if the jobs need `admit`. The check is part of the claim's statement, so
+-- that it sees the same jobs as the claim. An update of no rows returns nothing, so the setting `rota.needs_admit` carries the
+-- check's result to `plain_claim_status`.
 {ids_within_max_bytes} and (select set_config('rota.needs_admit', ({needs_admit})::text, true)) = 'false'
 
 -- name: plain_claim_status

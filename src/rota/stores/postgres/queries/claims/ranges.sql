@@ -2,11 +2,18 @@
 --
 -- `snapshot` is that of the last survey. `ranges`, `first_due`, `first_expiry` and `first_link` are what it found. A range is
 -- [queue, priority, due, id, last due]: the entries of one priority from a due time and id up to a last due time.
+--
+-- A fragment whose name ends in `_in_ranges` replaces the fragment without that ending, in the `_in_ranges` form of a query.
+-- `changed_by` is the id of the transaction that gave a row its position in the index.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
+-- index lookup per row; it is null if there is no match. 9223372036854775807 is the largest bigint, and stands for no upper
+-- bound. `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are paused.
 
 -- name: horizon
--- Whether a transaction, a standby or a replication slot has kept dead rows since the transaction id `mark`, or for very many
--- transactions. Then the next mark, a value that changes when the server is restarted or replaced, or recovers from a crash,
--- and the number of connections.
+-- Returns four columns. The first is whether a transaction, a standby or a replication slot has kept dead rows since the
+-- transaction id `mark`, or for over 10,000 transactions. The second is the `mark` for the next call. The third changes when
+-- the server is restarted or replaced, or recovers from a crash. The fourth is the number of connections.
 select coalesce(greatest(
            max(greatest(age(backend_xmin), age(backend_xid)))
                filter (where usesysid is not null and (datname is null or datname = current_database())),
@@ -93,7 +100,7 @@ where covered is null or last > covered
 r ->> 0 as queue, (r ->> 1)::integer as priority, (r ->> 2)::bigint as due, (r ->> 3)::uuid as id, (r ->> 4)::bigint as last
 
 -- fragment: range_after_covered
--- The columns of a range without its beginning, if earlier ranges cover that up to the due time `covered`.
+-- The columns of a range, without the part that earlier ranges cover. `covered` is the last due time of the earlier ranges.
 queue, priority, greatest(due, covered + 1) as due, case when due <= covered then {no_id} else id end as id, last
 
 -- fragment: magnitude_of_age
@@ -248,16 +255,19 @@ select distinct queue as name from ({ranges}) as r where {range_has_job}
 (select true from ({ranges}) as r where (w.queues is null or w.queues::jsonb ? r.queue) and {range_has_job} limit 1)
 
 -- fragment: is_scheduled_in_ranges
--- No scheduled job is due before both the survey's first one and the first of those that changed since.
+-- Whether a job is scheduled, with a lower bound that skips dead entries. The bound is the earliest due time that either the
+-- survey found or a job changed since then has.
 state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed_jobs} where state = 'scheduled')
 
 -- fragment: may_expire_in_ranges
--- With only a lower bound, the planner expects a third of the table to match, and may scan it.
+-- Whether a waiting job can expire, with a lower bound as in `is_scheduled_in_ranges`. The upper bound excludes nothing.
+-- Without it, the planner expects a third of the table to match, and may scan the table.
 expires_at >= (select least(:first_expiry, min(expires_at)) from {changed_jobs}) and expires_at <= (select 9223372036854775807)
 and worker is null
 
 -- fragment: link_spans
 -- The spans of transaction ids that pending links can have, without overlaps.
+-- A pending link was changed either from `first_link` on, or by an earlier transaction that was still open during the survey.
 (
     select xid as first, xid as last from ({ended_since}) as late where xid < :first_link::bigint
     union all

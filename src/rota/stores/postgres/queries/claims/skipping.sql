@@ -1,4 +1,7 @@
 -- Postgres's claims that leave some tasks to other workers. `skip` has their names by queue.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join. `not array[queue, {all_queues}] && {skipped_queues}`
+-- means that neither this queue nor all queues are paused.
 
 -- fragment: first_skipping
 -- The first queued jobs of the other tasks, locked, with the columns of `candidates`.

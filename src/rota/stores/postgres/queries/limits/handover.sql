@@ -1,4 +1,12 @@
 -- Postgres's queries for passing on permits and reserving start times.
+--
+-- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
+-- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
+-- themselves.
+--
+-- `look_at + 0` keeps the planner from choosing the index on that column. `offset 0` keeps the planner from flattening a
+-- subquery into a join. `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are
+-- paused.
 
 -- fragment: freed_partition.name
 -- The fields of a partition of `hand_over`.
@@ -55,7 +63,8 @@ with recursive freed as materialized (
     from (
         select name, key, tasks, closed, free from freed
         union all
-        -- As if in a cooldown, so that its first job stops the handover.
+        -- Another due partition is listed as closed, with no tasks and one free permit. Its first job is then not eligible, and
+        -- stops the handover.
         select name, key, '[]', true, 1 from other_due where exists (select 1 from freed)
     ) as p
     where {is_unsurveyed}
@@ -82,7 +91,8 @@ with recursive freed as materialized (
         ) as f on true
     ) as either
 ), chosen as materialized (
-    -- Of the jobs that their partitions have capacity for, those that come before the first one that is not eligible.
+    -- Take the jobs that belong to no partition, or whose partition has capacity for them, in claim order. Stop before the
+    -- first job that is not eligible.
     select id
     from (
         select id, priority, due, bool_and(eligible) over (order by priority desc, due, id) as reached
@@ -132,6 +142,8 @@ with recursive freed as materialized (
     insert into rota_rooms (name, key, look_at)
     select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end
     from (
+        -- The sums give each partition's remaining capacity and held jobs: its free capacity, plus each held job that was seen,
+        -- minus each job that was claimed.
         select name, key, free, 0 as held from freed
         union all
         select name, key, 0, 1 from waiting where held

@@ -2,6 +2,11 @@
 --
 -- A limit may have any number of keys, so a survey covers only the partitions that its worker has used lately. `held_ranges`
 -- has their ranges, by limit and key. The held jobs of other partitions are read from the start of the index.
+--
+-- A fragment whose name ends in `_in_ranges` replaces the fragment without that ending, in the `_in_ranges` form of a query.
+-- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
+-- index lookup per row; it is null if there is no match. 9223372036854775807 is the largest bigint, and stands for no upper
+-- bound.
 
 -- fragment: held_survey
 -- Each range, narrowed to its first and last job: [name, key, range]. The tasks in `skip_held` are left out.

@@ -1,7 +1,16 @@
 -- Postgres's queries for limits and their partitions.
+--
+-- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
+-- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
+-- themselves.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
+-- index lookup per row; it is null if there is no match. `not array[queue, {all_queues}] && {skipped_queues}` means that
+-- neither this queue nor all queues are paused.
 
 -- name: any_partition_due
--- Whether a partition is due for a recheck whose limit, or the task of one of whose held jobs, this worker knows.
+-- Whether a partition is due for a recheck by this worker. The worker must know the partition's limit, or the task of one of
+-- the partition's held jobs.
 select 1 from rota_rooms as r where {partition_is_due} limit 1
 
 -- name: due_partitions
@@ -33,9 +42,10 @@ with listed as (
 (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
 
 -- name: lock_partitions
--- Lock these partitions in sorted order, creating missing ones: [name, key, …]. A conflicting row is locked although it is not
--- updated. Unless a lock timeout is set, one applies that is longer than the idle timeout. Otherwise workers that wait for a
--- frozen worker could use up a pooler's connections, leaving none to terminate it.
+-- Lock these partitions in sorted order, creating missing ones: [name, key, …]. `do update … where false` locks an existing row
+-- without changing it. Unless a lock timeout is already set, the query sets one that is longer than the idle timeout. Otherwise
+-- workers that wait for a frozen worker could use up a pooler's connections, and leave none with which to terminate the frozen
+-- worker's session.
 insert into rota_rooms (name, key)
 select part ->> 0, part ->> 1
 from jsonb_array_elements(:partitions) as part
@@ -102,6 +112,7 @@ where taken > 0
 
 -- name: insert_permits
 -- Store the permits that jobs take: [name, key, count, claim by id]. An earlier query must have locked their partitions.
+-- Each new row gets the next `number`, and in `oldest` the lowest number that its partition still has. See `permit_rows`.
 insert into rota_places (name, key, taken, jobs, adopted, number, oldest)
 select r.name, r.key, r.taken, r.jobs, :adopted, n.next, coalesce(
     (select number from rota_places where {is_permit_of_r} and number >= n.oldest order by number limit 1), n.next
@@ -119,8 +130,8 @@ set state = 'held', held_limit = (:held -> (id::text)) ->> 0, held_key = (:held 
 where id in :ids
 
 -- name: update_partitions
--- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. One that holds no jobs gets no
--- recheck. Without a start, the last one stays, with its `used`.
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. A partition that holds no jobs gets
+-- no recheck. If an entry has no `started_at`, the stored `started_at` and `used` are kept.
 insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
 select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
        case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint
@@ -190,6 +201,8 @@ entry ->> 4
 -- name: charge
 -- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
 -- names a job applies only if that claim is current.
+-- The partitions exist already, so the insert always takes its update branch. There, `excluded.used` and `excluded.keep_until`
+-- carry the amounts to add. A null `used` means one unit.
 insert into rota_rooms as r (name, key, used, keep_until)
 select {charge_entry.name}, {charge_entry.key}, sum({charge_entry.units}), max({charge_entry.span})
 from jsonb_array_elements(:entries) as entry

@@ -4,7 +4,7 @@
 select entry ->> 0, (entry ->> 1)::bigint, (entry ->> 2)::uuid, (entry ->> 3)::bigint from jsonb_array_elements(:entries) as entry
 
 -- fragment: first_of_keys
--- The jobs are locked.
+-- The first jobs of each fairness key in `keys` and the first jobs without a key, all locked, and then the row `band_end`.
 select j.*
 from keys
 cross join lateral (
@@ -22,6 +22,7 @@ union all
 
 -- name: candidates_chosen
 -- Like `candidates`, for jobs that this transaction has locked.
+-- `offset 0` keeps the planner from flattening a subquery into a join.
 with listed as (
     select j.*
     from unnest(:ids) as chosen (job)
