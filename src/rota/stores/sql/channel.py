@@ -22,7 +22,7 @@ _PLAIN_CLAIMS = frozenset({"plain_claim", "plain_claim_merged", "plain_claim_sta
 class SqlChannel:
     """A `WorkerChannel` over a database `Connection`."""
 
-    ample = False
+    ample = False  # `WorkerChannel` requires this flag, but workers ignore it
     hands_over = claims_plain = True
 
     def __init__(self, database: Database) -> None:
@@ -86,11 +86,11 @@ def round_trip_calls(
     *,
     may_read: bool = True,
 ) -> list[Call]:
-    """Return the queries of one round trip. There are none if nothing has completed and a read finds nothing to claim.
+    """Return the queries of one round trip. The list is empty if there is nothing to record and nothing to claim.
 
     To avoid deadlocks, every transaction locks the worker first and then the partitions, in sorted order.
 
-    `may_read` is false if the claim will be sent later, so that a read now cannot show whether it will find a job.
+    Pass `may_read=False` if the claim will be sent later. A read now could not show whether that claim will find a job.
     """
     calls = rows.locked_completion_calls(worker, completions, now)
     if request is not None and request.handover is not None:
@@ -104,39 +104,40 @@ def round_trip_calls(
     # `put_back` requeues jobs, for which workers have to be woken.
     if any(query == "put_back" for query, _ in calls):
         calls.append(rows.wake_call(completions, now))
+    # A finished job may have followers. `links_pending` shows whether `promote` has links to settle.
     if completions:
         calls.append(("links_pending", {}))
-    # The built-in stores claim nothing for a request that has `ample`.
+    # Workers never set `ClaimRequest.ample`. If another caller sets it, the built-in stores claim nothing.
     if request is not None and request.limit > 0 and request.queues and request.ample is None:
-        checks_first = may_read and not calls and database.reads_before_locking
+        # On SQLite, a write locks out other processes. So if the claim would be the only query, a read first checks for work.
+        reads_first = may_read and not calls and database.reads_before_locking
         query, params = rows.claim_call(request, now, database.scans_dead_rows)
         if (terms := request.plain_only) is not None:
             query = PLAIN + query
             params = {**params, "names": list(terms.names), "limited": list(terms.tasks), "by_key": terms.by_key}
-        # Where a write locks out other processes, an idle worker first reads whether the claim could find anything.
-        if (
-            not checks_first
-            or database.read(*rows.has_queued_call(request))
-            or (terms and database.read("limits_pending", params))
-        ):
-            calls.append((query, params))
-            if terms is not None and database.kind == "postgres":  # SQLite runs it as part of the claim
-                calls.append(("plain_claim_status", params))
+        if reads_first and not database.read(*rows.has_queued_call(request)):
+            # No job is queued. A `plain_only` claim also reports on the limits, so it is still sent if a limit is pending.
+            limits_pending = terms and database.read("limits_pending", params)
+            if not limits_pending:
+                return []
+        calls.append((query, params))
+        if terms is not None and database.kind == "postgres":  # SQLite reads the status as part of the claim
+            calls.append(("plain_claim_status", params))
     return calls
 
 
 def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> FinishResult:
     """Build the result of a round trip from the rows of its queries."""
-    counted: list[str] = []
+    counted: list[str] = []  # the ids of the jobs whose outcomes were recorded
     claimed: list[Claimed] = []
     permits: dict[str, Permits] = {}
-    plain: list[Row] = []  # the rows of `_PLAIN_CLAIMS`
+    plain_rows: list[Row] = []  # the rows of `_PLAIN_CLAIMS`
     promote = False
     for (query, _), result in zip(calls, results, strict=True):
         if query in _CLAIMS:
             claimed = rows.claimed(result)
         elif query in _PLAIN_CLAIMS:
-            plain += result
+            plain_rows += result
         elif query == "hand_over":
             # A row has the fields of `Claimed`, and then the limit and the key of the job's permit.
             claimed = rows.claimed(row[:-2] for row in result)
@@ -145,8 +146,8 @@ def finish_result(calls: Sequence[Call], results: Sequence[list[Row]]) -> Finish
             counted += [row[0] for row in result]
         elif query == "links_pending":
             promote = bool(result)
-    if plain:
+    if plain_rows:
         # The last row is the status. The rows before it are the claimed jobs.
-        needs_admit, next_in = plain.pop()
-        return FinishResult(frozenset(counted), rows.claimed(plain), permits, promote, bool(needs_admit), next_in)
+        needs_admit, next_in = plain_rows.pop()
+        return FinishResult(frozenset(counted), rows.claimed(plain_rows), permits, promote, bool(needs_admit), next_in)
     return FinishResult(frozenset(counted), claimed, permits, promote)

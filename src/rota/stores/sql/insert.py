@@ -34,7 +34,10 @@ def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call |
 
 
 def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool:
-    """Return whether one statement can insert these jobs with no lookup: they are few, small and have no key or options."""
+    """Return whether one statement can insert these jobs with no lookup.
+
+    That requires between one and `max_jobs` jobs, none with a key or options, whose arguments fit in `MAX_CHARACTERS`.
+    """
     sizes = [len(job.args) for job in jobs[:max_jobs] if job.key is None and not has_options(job)]
     return 0 < len(sizes) == len(jobs) and sum(sizes) <= MAX_CHARACTERS
 
@@ -45,7 +48,7 @@ def all_inserted(jobs: Iterable[NewJob]) -> list[Inserted]:
 
 
 def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-    """Insert jobs in one statement. Only skipped jobs need a lookup."""
+    """Insert jobs and their links. Jobs without options take one statement, plus a lookup if an id or a key is taken."""
     if not any(map(has_options, jobs)):
         return run_steps(run, add_steps(jobs, now))
     linker = Linker(now)
@@ -53,9 +56,9 @@ def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
 
 
 def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-    """Insert jobs of which some belong to requests with an idempotency key.
+    """Insert jobs, some of which belong to requests with an idempotency key.
 
-    The keys of the requests are taken first, and once for all chunks.
+    The keys of all requests are reserved first, before the jobs are split into chunks.
     """
 
     def add_all(free: Sequence[NewJob]) -> list[Inserted]:
@@ -139,7 +142,7 @@ def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool)
 
 
 def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> Steps[list[Inserted]]:
-    """Insert runs of ordinary jobs in one statement each, and merge consecutive debounced calls with the same key."""
+    """Insert consecutive ordinary jobs in one statement, and merge consecutive debounced calls with the same key."""
     results: list[Inserted] = []
     for debounce_key, group in groupby(jobs, _debounce_key):
         first, *rest = group
@@ -190,10 +193,12 @@ def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False)
 
 
 def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
-    """Return the results for jobs of which an insert skipped some, because their id or their key was taken.
+    """Return the result for each job, after an insert has skipped some of the jobs because their id or their key was taken.
 
-    Raises `IdCollision` if an id belongs to a different job. If the job that was in the way has gone since, the skipped job is
-    inserted after all. With `lock`, if a skipped job has `key_waiting`, the job that has its key is locked against claims.
+    Raises `IdCollision` if an id belongs to a different job. If the conflicting job is gone by now, the skipped job is
+    inserted after all.
+
+    If `lock` is true and a skipped job has `key_waiting`, the existing job with that key is locked, so no worker can claim it.
     """
     check_repeats(jobs, {})
     stored = yield "compare", {"jobs": rows.as_json([(job.id, *identity(job)) for job in jobs])}
@@ -226,6 +231,6 @@ def key_order(job: NewJob) -> tuple[str, str]:
 
 
 def restore_order(jobs: Sequence[NewJob], ordered: Sequence[NewJob], results: Sequence[Inserted]) -> list[Inserted]:
-    """Return the results for `ordered` in the order of `jobs`."""
+    """Rearrange `results`, which are in the order of `ordered`, into the order of `jobs`."""
     found = dict(zip((job.id for job in ordered), results, strict=True))
     return [found[job.id] for job in jobs]

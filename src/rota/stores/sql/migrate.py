@@ -1,6 +1,7 @@
 """Runs the numbered migration scripts once each, in order, and reports which locks they will take.
 
-The first line of each script states whether processes of older versions can keep running after it.
+A script is the SQL file of one migration. Its first line states whether processes of older releases can keep running after the
+migration. If they can, the migration is called compatible.
 """
 
 from __future__ import annotations
@@ -69,7 +70,7 @@ class ConcurrentIndex(NamedTuple):
 
 
 def concurrent_indexes(dialect: str) -> list[ConcurrentIndex]:
-    """Return the scripts' `create index concurrently` statements, which `script` and `migrate` leave out."""
+    """Return the scripts' `create index concurrently` statements, which are run apart from the rest of their scripts."""
     return [
         ConcurrentIndex(version, found[1], found[2], found[0])
         for version, _, text in queries.migrations(dialect)
@@ -95,7 +96,7 @@ def tables(dialect: str, version: int) -> list[str]:
 
 @cache
 def all_tables() -> frozenset[str]:
-    """Return the names of Rota's tables in any database, including the one of SQLite's transfer lock."""
+    """Return the names of Rota's tables in any database, including `rota_seal`, which stores SQLite's transfer lock."""
     created = (name for dialect in ("sqlite", "postgres") for name in tables(dialect, newest(dialect)))
     return frozenset(["rota_migrations", "rota_seal", *created])
 
@@ -117,8 +118,8 @@ def dropped_tables(run: Run, dialect: str) -> list[str]:
     return [name for name in tables(dialect, version) if name not in existing]
 
 
-def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
-    """Create the dropped tables again, empty, and return a name for each such step. Needs the migration lock."""
+def restore_tables(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
+    """Create the dropped tables again, empty, and return a step name for each table. The caller holds the migration lock."""
     dropped = dropped_tables(run, dialect)
     if not dropped:
         return []
@@ -133,7 +134,7 @@ def restore_tables(run: Run, script: Callable[[str], None], dialect: str) -> lis
         for statement in statements:
             match = _DEFINE_TABLE.match(statement) or _CREATE_INDEX.match(statement) or _CREATE_TRIGGER.match(statement)
             if match and _RENAMED.get(match[1], match[1]) == name:
-                script(f"{statement};")
+                execute_sql(f"{statement};")
     log.warning("these tables had been dropped and are created again, empty: %s", ", ".join(dropped))
     return [f"restore_{name}" for name in dropped]
 
@@ -153,22 +154,26 @@ def _statements(dialect: str, version: int) -> list[str]:
 
 
 def compatibility(name: str, text: str) -> tuple[bool, str]:
-    """Return whether older processes can keep running after this migration, and the remark in its first line."""
+    """Parse a script's first line. Return whether older processes can keep running after it, and the line's remark."""
     header = _COMPATIBILITY.match(text)
     assert header is not None, f"the first line of {name} does not state whether older processes can keep running"
-    # The migration that has the last release's schema version counts as incompatible, whatever its first line says.
+    # Processes older than the last release may not share a store with this release. To shut them out, the migration that has
+    # the last release's schema version counts as incompatible, whatever its first line says.
     if name.startswith(f"{LAST_RELEASE.schema:04}_"):
         return False, "only those of the last release can run beside this one"
     return header["effect"] == "go on", header["remark"] or ""
 
 
 def required_version(dialect: str) -> int:
-    """Return the lowest schema version that a process must support: that of the last incompatible migration."""
+    """Return the lowest schema version that a process must support, which is the last incompatible migration's number."""
     return max(number for number, name, text in queries.migrations(dialect) if not compatibility(name, text)[0])
 
 
 def is_compatible(run: Run, dialect: str) -> bool:
-    """Return whether the tables can be used without migrating. Raises `SchemaMismatch` if they are too new."""
+    """Return whether the store's schema is up to date, so that this process can use it without migrating.
+
+    Raises `SchemaMismatch` if a newer Rota has run a migration that this release does not support.
+    """
     found = _stored_version(run)
     if found > newest(dialect):
         check(run("needs", {})[0][0], dialect)
@@ -210,7 +215,10 @@ def script(dialect: str) -> list[tuple[str, str]]:
 
 
 def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
-    """Return the migrations that `migrate` would run. `sizes` has row counts by table; `run` is `None` without tables."""
+    """Return the migrations that `migrate` would run, preceded by a step for each dropped table that has to be restored.
+
+    `sizes` maps each table to its row count. `run` is `None` if the store has no tables.
+    """
     found = 0
     dropped = []
     describe: Callable[[str], list[str]] = partial(locks, sizes=sizes)
@@ -220,7 +228,7 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
         dropped = dropped_tables(run, dialect)
         if dialect == "sqlite":
             describe = partial(_sqlite_locks, existing=_existing_tables(run))
-    # `True`: older processes can keep running after a table is restored.
+    # The argument `True` means compatible: older processes can keep running after a table is restored.
     steps = [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped]
     for version, name, text in queries.migrations(dialect):
         if version > found:
@@ -229,7 +237,7 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
     return steps
 
 
-def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
+def migrate(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
     """Run the pending scripts and return their names. The caller's transaction must hold the migration lock."""
     if is_compatible(run, dialect):
         return []
@@ -240,13 +248,13 @@ def migrate(run: Run, script: Callable[[str], None], dialect: str) -> list[str]:
     for version, name, text in queries.migrations(dialect):
         if version <= found:
             continue
-        script(_transactional(text))
+        execute_sql(_transactional(text))
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
     if not found:
         # The tables were created in this transaction, so building their indexes here blocks nobody.
         for index in concurrent_indexes(dialect):
-            script(index.blocking)
+            execute_sql(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
     run_steps(run, shut_out_steps(LAST_RELEASE))
     return ran
@@ -295,7 +303,7 @@ def _sqlite_locks(text: str, existing: Container[str]) -> list[str]:
 
 
 def _scanned_tables(statements: Iterable[str]) -> dict[str, str]:
-    """Return the tables whose rows these statements go through, each with "read" or "changed"."""
+    """Map each table that these statements scan to what happens to its rows: "read" or "changed"."""
     scanned: dict[str, str] = {}
     for statement in statements:
         if found := _CREATE_INDEX.match(statement):

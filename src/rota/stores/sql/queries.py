@@ -1,9 +1,12 @@
 """Loads the named SQL queries and the migrations.
 
-The `.sql` files in this package hold the queries that every database runs. Those in a dialect's `queries` folder add
-queries, and override these by name. `{NAME}` in a query stands for the text under `-- fragment: NAME`, and `:never` for
-`rota.model.NEVER`. `{new.FIELD}` and `{row.FIELD}` read a field of a `NewJob` or an exported `JobRow` in `{each_job}`, and
-`{end.FIELD}` is the index of a field of an `End`.
+The `.sql` files in this package hold the queries that every database runs. The files in a dialect's `queries` folder add
+more queries, and override shared queries of the same name. A query can contain these placeholders:
+
+- `{NAME}` stands for the text under `-- fragment: NAME`.
+- `:never` stands for `rota.model.NEVER`.
+- `{new.FIELD}` reads a field of the `NewJob` in `{each_job}`, and `{row.FIELD}` reads a field of an exported `JobRow` there.
+- `{end.FIELD}` is the index of a field of an `End`.
 
 The lists of a job's columns, such as `{unfinished_columns}`, come from `rota.model.jobs.FIELDS`; see `_lists`.
 In `{LIST_columns}`, a field stands for the column of its name, unless there is a fragment `LIST.FIELD`.
@@ -24,15 +27,15 @@ from rota.stores.shared.package_files import package_files
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
-"""Ends the name of a query's second form on Postgres. In that form, `{X}` stands for the fragment `X_in_ranges`, if any."""
+"""The name suffix of a query's second form on Postgres. In that form, `{X}` stands for the fragment `X_in_ranges`, if any."""
 AMONG_HELD = "_among_held"
-"""Ends the name of a query over held jobs. In such a query, `{X}` stands for the fragment `X_among_held`, if any."""
+"""The name suffix of a query over held jobs. In such a query, `{X}` stands for the fragment `X_among_held`, if any."""
 PREVIEW = "_preview"
-"""Ends the name of the second form of the queries in `_PREVIEWED`, which reads only the beginning of large values."""
+"""The name suffix of the second form of each query in `_PREVIEWED`. That form reads only the beginning of large values."""
 DETAIL = "_detail"
-"""Ends the name of the form of `get` that reads a longer beginning."""
+"""The name suffix of the form of `get` that cuts large values at `DETAIL_LENGTH` instead of `PREVIEW_LENGTH`."""
 PLAIN = "plain_"
-"""Begins the name of the form of a claim query that implements `ClaimRequest.plain_only`."""
+"""The name prefix of the form of a claim query that implements `ClaimRequest.plain_only`."""
 
 _PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
 _NAMED = re.compile(r"^-- (name|fragment): ([\w.]+)\n", re.MULTILINE)
@@ -40,7 +43,7 @@ _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"\n\s*--.*")
 _STATEMENT_END = re.compile(r";[ \t]*(?:\n(?![ \t]+\S|end\b)|\Z)")
 _ABSENT: dict[object, str] = {int: "cast(null as bigint)", bool: "false"}
-"""By type, what is selected for a field that a table has no column for. Any other type gets a null text."""
+"""The placeholder to select, by type, if a table has no column for a field. Any other type gets a null of type text."""
 _CASTS: dict[object, str] = {int: "::bigint", bool: "::boolean"}
 _STORES = Path(__file__).parents[1]
 
@@ -186,5 +189,5 @@ def _sections(text: str) -> list[tuple[str, str, str]]:
 
 
 def _without_comments(text: str) -> str:
-    """Drop the lines that are comments. A search for a line break is several times faster than one for `^`."""
+    """Drop the lines that are comments. The pattern starts with a line break, which is several times faster than `^`."""
     return _COMMENT.sub("", f"\n{text}").strip()

@@ -49,7 +49,7 @@ _fits_insert_alike = has_only(*BASIC_FIELDS, "key_waiting", "context")
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 MERGE_FROM = 8
-"""The number of queues from which merging them costs less than reading a full batch from each."""
+"""With at least this many queues, merging the queues costs less than reading a full batch from each queue."""
 _NO_MAX_BYTES = 2**62
 _ABOVE_MAX_PRIORITY = 2**32
 """Greater than any priority, so that the whole queue sorts after it."""
@@ -69,7 +69,7 @@ def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
     """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
     if len(set(map(_options, jobs))) == 1 and _fits_insert_alike(jobs[0]):
         args = {job.id: job.args for job in jobs}
-        # If an id is repeated, the first job with that id must win. The dict has kept the last, so it cannot be used then.
+        # If an id is repeated, the first job with that id must win. `args` keeps the last, so it needs distinct ids.
         if len(args) == len(jobs):
             return "insert_alike", {**job_params(jobs[0], now), "jobs": as_json(args)}
     return "insert", {"jobs": as_json([astuple(job) for job in jobs]), "now": now}
@@ -110,7 +110,7 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
 
 
 def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
-    """Return the claim query. If claims scan dead rows, it resumes after the last claimed job when that is known."""
+    """Return the claim query. If claims scan dead rows, the scan resumes after each queue's last claimed job, if known."""
     queues = list(dict.fromkeys(request.queues))
     params = {"worker": request.worker, "queues": queues, "limit": request.limit, "now": now} | claim_bounds(request)
     if request.skip_tasks:
@@ -161,7 +161,7 @@ def claimed(rows: Iterable[Row]) -> list[Claimed]:
 
 
 def locked_completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
-    """Like `completion_calls`, for the store's own connections, and with the queries for the charges.
+    """Return the queries of `charge_calls` and then of `completion_calls`, for use on the store's own connections.
 
     If several queries are needed, all jobs are locked first. Locking them query by query could deadlock with a bulk change.
     """
@@ -180,7 +180,7 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
     `done` has the ids of the jobs that are known to have succeeded. The queries lock every partition that the transaction will
     write, to keep the lock order.
     """
-    # An entry names its job only if the query has to check that the claim is current.
+    # The query checks the claim of each entry that has a job id. A job in `done` needs no check, so its id is `None`.
     entries = [
         (*astuple(charge), None if each.id in done else each.id, each.claim) for each in completions for charge in each.charges
     ]
@@ -211,7 +211,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     continued: list[Call] = []
     for completion in completions:
         id, claim, took = completion.id, completion.claim, completion.took
-        # The common case, for which `match` would cost more than all the rest.
+        # A fast path for the common case. The `match` below would take longer than all the other work for such a job.
         if completion.outcome.__class__ is Succeeded and completion.keep:
             dropped = completion.outcome.reason
             succeed[id] = End(claim, took, completion.outcome.result, dropped and _storable(dropped))
@@ -450,7 +450,7 @@ def count(row: Row) -> Count:
 
 
 def as_dict(rows: Iterable[Row]) -> dict[Any, Any]:
-    """Return the second column of each row by its first."""
+    """Return a dict that maps the first column of each row to the second column."""
     return {row[0]: row[1] for row in rows}
 
 

@@ -67,7 +67,7 @@ class _Timers(Struct, frozen=True):
     links_pending: int | None
     stored_run: Micros | None
     keeps_timers: bool
-    """Whether the caller must set a timer for `due` and `expiry`, which it may otherwise leave to another worker."""
+    """Whether the caller must set a timer for `due` and `expiry`. If false, it may leave that timer to another worker."""
 
 
 class SqlStore(
@@ -181,7 +181,7 @@ class SqlStore(
 
         Each of these steps changes the timers, so the timers are read again after it.
         """
-        count = settled = 0
+        queued = settled = 0
         expired: tuple[tuple[str, str], ...] = ()
         params = {"now": now, "wake_channel": self._database.idle_channel}
         timers = _Timers(*self._database.read("next_due", params)[0])
@@ -189,13 +189,13 @@ class SqlStore(
             expired = self._cancel_expired(limit, now)
             timers = _Timers(*self._database.read("next_due", params)[0])
         if timers.links_pending:
-            settled, count = settle(self._database, now)
+            settled, queued = settle(self._database, now)
             timers = _Timers(*self._database.read("next_due", params)[0])
-        if timers.due is not None and timers.due <= timers.now and count < limit:
-            promote: Call = ("promote", {"limit": limit - count, "now": now, "claimant": claimant})
+        if timers.due is not None and timers.due <= timers.now and queued < limit:
+            promote: Call = ("promote", {"limit": limit - queued, "now": now, "claimant": claimant})
             # If a crash undoes this, the jobs are promoted again.
             [[promoted, *_]], [row] = self._database.send([promote, ("next_due", params)], durable=False)
-            count += promoted
+            queued += promoted
             timers = _Timers(*row)
         # A caller that leaves the timers to another worker is told only about the times that have already come.
         times = [at for at in (timers.due, timers.expiry) if at is not None and (timers.keeps_timers or at <= timers.now)]
@@ -204,7 +204,7 @@ class SqlStore(
         self._timer_reported(timers.now + wait if wait is not None and now is None else None)
         next_in = 0 if timers.links_pending else wait
         run_in = None if timers.stored_run is None else max(0, timers.stored_run - timers.now)
-        return Promoted(count, next_in, len(expired), settled, run_in, expired)
+        return Promoted(queued, next_in, len(expired), settled, run_in, expired)
 
     def _timer_reported(self, at: Micros | None) -> None:
         """Note the time, by the database's clock, at which the caller of `promote` will call it again.
@@ -227,7 +227,7 @@ class SqlStore(
         return [rows.attempt(row) for row in self._database.read("attempts", {"ids": [id]})]
 
     def close_unused(self) -> None:
-        """Close the connections to a server that have been idle since the last call."""
+        """Close each connection to the database server that has been idle since the last call."""
         getattr(self._database, "close_unused", lambda: None)()
 
     def key_values(self) -> KeyValues:
@@ -246,7 +246,7 @@ class SqlStore(
         found = self._database.read("last_attempts", {"ids": [id], "limit": limit})
         if not found:
             return [], 0
-        total = found[0][-1]  # each row ends in the number of all attempts
+        total = found[0][-1]  # the last column of each row is the job's total number of attempts
         return [rows.attempt(row[:-1]) for row in reversed(found)], total - len(found)
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

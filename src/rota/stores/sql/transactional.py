@@ -39,12 +39,12 @@ def finish_steps(
     items: Sequence[Link] = (),
     others: Sequence[Completion] = (),
 ) -> Steps[None]:
-    """Record an attempt's outcome, progress and last stream items, fenced by its claim like `Store.finish`.
+    """Record an attempt's outcome, progress and last stream items. As in `Store.finish`, the claim must still be current.
 
     `others` are the completions of the other items of the attempt's batch.
 
-    The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not touched,
-    because every claim under the limit would wait for their lock. The job's permits stop counting at the commit, and its worker
+    The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not locked,
+    because every claim under the limit would wait for that lock. The job's permits stop counting at the commit, and its worker
     releases them when the task function returns.
 
     Raises `LeaseLost` if the attempt no longer owns the job, and `MoveRefused` if the attempt has already finished the job.
@@ -72,7 +72,7 @@ def finish_steps(
 def save_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], step: tuple[str, str], items: Sequence[Link]
 ) -> Steps[Appended]:
-    """Like `ExtendedStore.append_step`, just before the caller commits.
+    """Save a step as `ExtendedStore.append_step` does, but in the caller's transaction, just before the caller commits.
 
     The job stays locked until that commit, so it cannot end in between.
     """

@@ -58,14 +58,14 @@ class _Claim(NamedTuple):
 def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     """Rescue up to `limit` jobs of dead workers.
 
-    The workers' rows are locked before their jobs are read, so they cannot claim in between.
+    The workers' rows are locked before their jobs are read, so the workers cannot claim more jobs in between.
     """
     run("restore_outdated", {"now": now})
     expired = run("expired_workers", {"now": now})
     if not expired:
         return []
     names: dict[str, str] = {worker: name for worker, name, _ in expired}
-    recording = {worker for worker, _, records_starts in expired if records_starts}
+    workers_recording_starts = {worker for worker, _, records_starts in expired if records_starts}
     claimed = _claimed_by(run, list(names), limit)
     job_counts = Counter(job.worker for job in claimed)
     may_have_more = len(claimed) >= limit
@@ -84,9 +84,10 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     unstarted: list[_Claim] = []
     groups: dict[tuple[State, str, Cause | None], list[str]] = {}
     for job in claimed:
-        # A worker in `recording` records the start of each last attempt. Without such a record the job never ran, so it keeps
-        # that attempt.
-        if job.is_last_attempt and job.worker in recording and not (job.started or job.at_most_once or job.cancelling):
+        # Some workers record the start of each last attempt. If that record is missing, the job never ran and keeps its
+        # attempt.
+        start_would_be_recorded = job.is_last_attempt and job.worker in workers_recording_starts
+        if start_would_be_recorded and not (job.started or job.at_most_once or job.cancelling):
             unstarted.append(job)
             continue
         loss, reason, cause = _judge_loss(job, names[job.worker], alone=job_counts[job.worker] == 1)
@@ -232,7 +233,7 @@ def change(
 
 
 def retry_from(run: Run, id: str, restart: Restart, now: Micros | None, only: Collection[State]) -> Changed | None:
-    """`ExtendedStore.retry_from`."""
+    """Implement `ExtendedStore.retry_from`. Return `None` if the job has been claimed since `restart` was planned."""
     if not _lock_states(run, [id]):
         return Changed(id, None, None)
     [[claim]] = run("claim_count", {"ids": [id]})
@@ -283,12 +284,12 @@ def _drop_steps(run: Run, waiting: list[str], restart: Restart | None, now: Micr
 
 
 def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: Collection[State] = ()) -> dict[str, Changed]:
-    """Edit those of the jobs that are waiting, and return each job's change. `only` restricts their states."""
+    """Edit the waiting jobs among `ids`, and return each job's change. If `only` is given, a job must be in those states."""
     before = _lock_states(run, list(dict.fromkeys(ids)))
     after: dict[str, State | None] = dict(before)
     waiting = [job for job, state in before.items() if state in TRANSITIONS[Transition.EDIT] and (not only or state in only)]
     if waiting:
-        _recheck_last_holders(run, waiting, now)  # a partition that released them may be waiting for them to start
+        _recheck_last_holders(run, waiting, now)  # a partition that released these jobs may be waiting for them to start
         fields = {"priority": wanted.priority, "queue": wanted.queue, "run_at": wanted.run_at, "delay": wanted.delay}
         run("edit", fields | {"ids": waiting, "now": now})
         run("notify", {})
@@ -325,12 +326,12 @@ def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
 
 
 def recheck_limit(run: Run, name: str, now: Micros | None) -> None:
-    """Mark all partitions of a limit that hold jobs for a recheck."""
+    """Request a recheck of each partition of this limit that holds jobs."""
     recheck_partitions(run, run("partitions_of_limit", {"name": name}), now)
 
 
 def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | None) -> None:
-    """Delete workers, and release the permits of their jobs `ids`.
+    """Delete workers, and release the permits of their jobs. `ids` has the ids of those jobs.
 
     These workers may have been the last to declare a different size for a limit, so all partitions that hold jobs are
     rechecked. The transaction locks partitions only here, in sorted order, because a deploy or a machine failure stops several
@@ -429,7 +430,8 @@ def _record(run: Run, ids: list[str], outcome: str, reason: str, now: Micros | N
 def _lock_states(run: Run, ids: list[str]) -> dict[str, State]:
     """Lock the jobs and return their states.
 
-    A job may move between the two tables while they are read, so the unfinished jobs are read a second time.
+    Unfinished and finished jobs are in separate tables. A job may move from one table to the other between the two reads, so a
+    job that neither read has found is looked up once more among the unfinished jobs.
     """
     found: list[Row] = run("lock_unfinished", {"ids": ids})
     seen = {job for job, _ in found}

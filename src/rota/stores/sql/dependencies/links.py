@@ -3,7 +3,7 @@
 A link leads from a job to a parent, which is any job that it waits for. So for a link that a step has made, the "parent" is the
 child that the step enqueued. queries.sql describes the kinds and stages of links.
 
-The parameter `callers` is true in the caller's transaction.
+The parameter `callers` is true if the queries run in the caller's transaction, and false on the store's own connection.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from rota.stores.sql.rows import as_dict, as_json
 T = TypeVar("T")
 
 _LOCK_TRIES = 4
-"""How often an insert tries to lock a parent before it leaves that to `promote`."""
+"""How often an insert tries to lock a parent before it leaves the link for `promote` to open."""
 _DEADLOCK = "40P01"
 """The SQLSTATE of a deadlock on Postgres."""
 TAGS = {tag: stored_name("", tag) for tag in (SIGNAL, GATHER, STREAM)}
@@ -59,17 +59,17 @@ class NewLink(NamedTuple):
 
 
 class _Detached(NamedTuple):
-    """What `Linker` takes off a job."""
+    """The parents and the sequence that `Linker.detach` has removed from a job."""
 
     parents: tuple[Dependency, ...]
     sequence: str | None
 
 
 class Linker:
-    """Takes the links off the jobs of one insert, so that any method can insert them, and stores the links afterwards.
+    """Removes the links from the jobs of one insert, so that any method can insert the jobs, and stores the links afterwards.
 
-    Both happen in one transaction, so no worker sees a job without its links. Full batches start last, so that an item which
-    waits for a parent does not count.
+    The jobs and their links are stored in one transaction, so no worker sees a job without its links. Full batches are started
+    last, so that an item which waits for a parent does not count towards filling its batch.
     """
 
     def __init__(self, now: Micros | None) -> None:
@@ -228,7 +228,7 @@ def delete_steps(run: Run, ids: list[str]) -> None:
 
 
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
-    """Delete the steps, signals and values of stream items that `restart` names, from each of these jobs."""
+    """Delete what `restart` names from each of these jobs: steps, signals, and the values of stream items."""
     for id in ids:
         kept = []  # the signals that are stored again, under their new names
         for old, new in restart.signals:
@@ -260,17 +260,17 @@ def reopen_followers(run: Run, retried: list[str]) -> list[str]:
     if with_later_steps:
         gathering = {(job, name) for job, name in run("open_steps", {"ids": with_later_steps})}
     is_behind = cache(partial(_is_behind_in_sequence, run))
-    own = set(retried)
+    retried_ids = set(retried)
     links = []
     for link, last_step, is_awaited in found:
         # For a follower without steps, `last_step` is the empty name, which equals `AFTER`.
-        is_still_needed = link.name == last_step or (link.job, link.name) in gathering or link.job in own
+        is_still_needed = link.name == last_step or (link.job, link.name) in gathering or link.job in retried_ids
         if link.job not in waiting or not is_still_needed:
             continue
         if is_awaited and is_behind(link.parent):  # the parent may be waiting for this follower
             continue
         links.append(link)
-    run_steps(run, _put_links(links, own, callers=False))
+    run_steps(run, _put_links(links, retried_ids, callers=False))
     followers = list({link.job for link in links})
     run("count_waits", {"ids": followers})
     return followers
@@ -356,7 +356,7 @@ def batches(items: list[T]) -> Iterator[list[T]]:
 
 
 def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
-    """Store links, and mark their parents as awaited where that delays nobody.
+    """Store links, and mark each parent as awaited if that is possible without delaying another transaction.
 
     `own` has the jobs that this transaction has inserted, which can always be marked. A parent that cannot be locked stays
     unmarked, and `promote` opens its link later. With `count`, a link that has already ended and cancels nothing is stored as
@@ -393,7 +393,7 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
     names = list(set(sequences.values()))
     try:
         [[isolation, *_]] = yield "lock_sequences", {"names": names}
-    except Exception as error:  # only the caller's connection throws its errors in here
+    except Exception as error:  # database errors are thrown into this generator only on the caller's connection
         if postgres_state(error) != _DEADLOCK:
             raise
         which = f"the sequence {names[0]!r}" if len(names) == 1 else f"one of {len(names):,} sequences"

@@ -69,7 +69,10 @@ def settle(database: Database, now: Micros | None) -> Settlement:
 
 
 def settle_if_pending(database: Database, now: Micros | None) -> None:
-    """Settle after an operation that may have ended jobs. That operation has succeeded, so `promote` makes up for a failure."""
+    """Settle any pending links after an operation that may have ended jobs.
+
+    `StoreUnavailable` is suppressed, because the operation itself has succeeded. `promote` then settles the links later.
+    """
     with suppress(StoreUnavailable):
         if database.read("links_pending", {}):
             settle(database, now)
@@ -159,7 +162,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
 
 
 def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tuple[set[str], set[str], dict[str, str]]:
-    """Lock those of `jobs` that are unfinished, and return `locked`, `busy` and `earlier`.
+    """Lock the unfinished jobs among `jobs`, and return `locked`, `busy` and `earlier`.
 
     `locked` has the jobs that this transaction has locked now, and `busy` has the jobs that it could not lock. `earlier` maps a
     locked job to an earlier job of its sequence that it must still wait for. Such a job can exist, because the direct
@@ -247,7 +250,7 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
 
 
 def _delete_orphans(run: Run, jobs: set[str]) -> None:
-    """Delete the links of those of these jobs that no longer exist. The links had stayed only to cancel the jobs' children."""
+    """Delete the links of each job in `jobs` that no longer exists. They were kept only to cancel the job's children."""
     if jobs and (gone := jobs - {id for (id,) in run("existing_ids", {"ids": list(jobs)})}):
         run("delete_links", {"ids": list(gone), "name": _ENVELOPE})
 

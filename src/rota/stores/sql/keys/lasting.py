@@ -1,8 +1,8 @@
 """Lasting keys in SQL: taking them with an insert, reading, pruning and importing them.
 
 An insert takes a key in two steps. It first reserves the key by storing it as already expired, which makes concurrent inserts
-of that key wait. Once the job is added, the insert confirms the key by setting the real expiry time. So no key holds without a
-job, even if the caller commits after an error or a cancellation.
+of that key wait. Once the job is added, the insert confirms the key by setting the real expiry time. So a key never blocks
+later inserts unless its job was added, even if the caller commits after an error or a cancellation.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class KeyEntry(Struct, frozen=True, array_like=True):
 def add_steps(
     jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], Steps[list[Inserted]]]
 ) -> Steps[list[Inserted]]:
-    """Insert with `add` the jobs that no lasting key stops, and store the lasting keys of the added jobs.
+    """Call `add` to insert the jobs that no lasting key blocks, and store the lasting keys of the added jobs.
 
     Of several jobs with the same lasting key, only the first can be added. The result for a job with a lasting key has the id
     of the job that holds the key, and `existed` is true if that is another job.
@@ -84,7 +84,7 @@ def add_steps(
 def add_requests(
     run: Run, jobs: Sequence[NewJob], now: Micros | None, add: Callable[[Sequence[NewJob]], list[Inserted]]
 ) -> list[Inserted]:
-    """Insert with `add` all jobs except the jobs of repeated requests, and store the keys of the new requests.
+    """Call `add` to insert all jobs except the jobs of repeated requests, and store the keys of the new requests.
 
     A request is repeated if its key is already stored, or if an earlier request in `jobs` has the same key. `request.first`,
     the id of a request's first job, tells such requests apart.
@@ -113,7 +113,7 @@ def add_requests(
     if entries:
         run("confirm_keys", {"entries": as_json(entries), "now": now})
 
-    # A job of a repeated request gets the id at its position in the original request, or the last id if that was shorter.
+    # A job of a repeated request gets the id at its position in the original request, or the last id if there is none.
     for job in jobs:
         if job.request and job.id not in results:
             original = ids[job.request.key]
@@ -174,7 +174,7 @@ def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict
 
 
 def find_steps(names: Sequence[KeyName]) -> Steps[list[LastingKey]]:
-    """`ExtendedStore.find_keys`, to run on any connection."""
+    """Yield the queries of `ExtendedStore.find_keys`, to run on any connection."""
     if not names:
         return []
     found = yield "find_keys", {"entries": as_json(names), "now": None}

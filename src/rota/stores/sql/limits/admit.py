@@ -75,7 +75,7 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
             return AdmissionResult([], {}, 0, False, False, time_until_available(available_at))
     claims: list[Claimed] = []
     permits: dict[str, Permits] = {}
-    # If the jobs that a partition released did not start there, it releases this many times more the next time.
+    # The factor by which each partition's next release is enlarged. It grows when released jobs did not start there.
     multipliers: dict[Partition, int] = {}
     held = releases = 0
     limited = reserved = other_queues = False
@@ -100,12 +100,12 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
         for partition in step.skipped:
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
         may_release_more = step.skipped and releases < MAX_RECHECKS
-        # The loop goes on only through the `continue` below. A step that has reserved start times is the last, because another
-        # step would make those jobs late. So is a step after which the claimed arguments may have reached `max_bytes`.
+        # The loop goes on only through the `continue` below. It stops once a step has reserved start times, because another
+        # step would make those jobs late. It also stops once the claimed arguments may have reached `max_bytes`.
         if step.exhausted and not may_release_more:
             more = other_queues
         elif step.starts is None and not request.may_be_cut(job.args for job in claims):
-            continue  # a step that has reserved start times is the last, because another would make those jobs late
+            continue
         starts = step.starts
         break
     return AdmissionResult(in_start_order(request.rotation, claims), permits, held, reserved, more, next_in, starts)
@@ -205,7 +205,7 @@ def _plan_release(
                 available_at = now
                 wanted = None  # the job that wanted these units may be gone; if not, it is held again
             elif request.starts:
-                # A claim that reserves start times takes its jobs this much ahead.
+                # A claim that reserves start times takes each job `LEAD` before the job's start time.
                 available_at -= LEAD
         recheck_at = now + RECHECK_INTERVAL
         if size is None:

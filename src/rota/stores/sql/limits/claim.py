@@ -64,7 +64,7 @@ def claim(
     has limits and so the jobs can be prefetched.
     """
     request = context.request
-    # What remains of each number in the request; see `ClaimRequest`.
+    # Subtract the jobs that are already claimed from the request's `limit`, `slots`, `at_once` and `starts`.
     left = request.limit - claimed_so_far
     slots = max(0, min(request.slots, request.limit) - claimed_so_far)
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
@@ -209,7 +209,7 @@ def _skipped_partitions(
 def _permits(
     claims: Iterable[Claimed], required: Mapping[str, tuple[Partition, ...]], sizes: Mapping[str, Size]
 ) -> dict[str, Permits]:
-    """Return the permits that each job takes, which are those of its concurrency limits."""
+    """Return the permits that each job takes: one for each of its partitions that belongs to a concurrency limit."""
     taken = {
         needed: tuple(
             (partition.limit, partition.key) for partition in needed if isinstance(sizes.get(partition.limit), Concurrency)
@@ -258,8 +258,8 @@ def partition_update_calls(
     `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate limit opens `LEAD`
     early.
 
-    Two times are computed for each partition. `opens_at` is when it gains capacity by the passing of time. `recheck_at` is when
-    it next tries to release held jobs, and is `None` if it holds none.
+    Two times are computed for each partition. `opens_at` is when the partition gains capacity merely because time passes.
+    `recheck_at` is when the partition next tries to release held jobs, and is `None` if it holds none.
     """
     now = locked.now
     holders = set(holders)

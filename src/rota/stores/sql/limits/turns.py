@@ -87,15 +87,15 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
     request, rotation = context.request, context.request.rotation
     lists = [claimed(row[:-2] for row in rows) for rows in results]
     last_held_by = _last_held_by(row for rows in results for row in rows)
-    # A list that was cut off, by its length or its size, may have more jobs behind it.
+    # A list that reached the batch size or the byte limit was cut off, so more jobs may be queued behind it.
     full = [jobs for jobs in lists if len(jobs) >= batch or request.may_be_cut(job.args for job in jobs)]
     jobs = oldest = [job for jobs in lists for job in jobs]
     if rotation is not None and rotation.weights:
         jobs = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
     if rotation is not None and rotation.by_key:
         # In a list that was cut off, only the bands of the lowest priority can have further jobs.
-        longer = {Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
-        ids = _ids_in_turn(request, rotation, jobs, oldest, longer, send)
+        cut_off_bands = {Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
+        ids = _ids_in_turn(request, rotation, jobs, oldest, cut_off_bands, send)
         by_id = {job.id: job for job in oldest}
         # The turns may have chosen jobs that are not among the oldest, whose rows have yet to be read.
         if others := [id for id in ids if id not in by_id]:
@@ -141,7 +141,7 @@ def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]]
     wanted = {band: len(entries) for band, entries in oldest.items()}
     skip_tasks = {band.queue: skip for band in oldest}
     for band, chosen in _read_in_turn(rotation, oldest, wanted, last, skip_tasks, send).items():
-        oldest_ids = [entry.id for entry in oldest[band]]  # these fill up if too few were chosen
+        oldest_ids = [entry.id for entry in oldest[band]]  # these make up the number if too few jobs were chosen
         ids += list(dict.fromkeys(chosen + oldest_ids))[: wanted[band]]
     return ids
 
@@ -181,12 +181,12 @@ def _ids_in_turn(
     rotation: Rotation,
     jobs: Sequence[Claimed],
     oldest: Sequence[Claimed],
-    longer: set[Band],
+    cut_off_bands: set[Band],
     send: Send,
 ) -> list[str]:
     """Return the ids to claim: each of `jobs` is replaced by the job of the same band whose turn is next.
 
-    `oldest` has all jobs that were read so far. The bands in `longer` may have further jobs, and are read again by key.
+    `oldest` has all jobs that were read so far. The bands in `cut_off_bands` may have further jobs, and are read again by key.
     """
     bands = [Band(job.queue, job.priority) for job in jobs]
     wanted = Counter(bands)
@@ -196,13 +196,13 @@ def _ids_in_turn(
         if band in entries:
             entries[band].append(Entry(job.fair or "", job.due, job.id))
     last = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
-    incomplete = {band: entries[band] for band in wanted if band in longer}
+    incomplete = {band: entries[band] for band in wanted if band in cut_off_bands}
     chosen = _read_in_turn(rotation, incomplete, wanted, last, request.skip_tasks, send)
     ordered = {band: iter(chosen.get(band) or by_key(entries[band], last[band])) for band in wanted}
     ids = []
     for band in bands:
         if (id := next(ordered[band], None)) is None:
-            break  # the band has more jobs, which later ones must not overtake
+            break  # the band has unread jobs, which the jobs of later bands must not overtake
         ids.append(id)
     return ids
 

@@ -106,8 +106,8 @@ def lock_partitions(
     """Lock the partitions in sorted order, and only then read their sizes, their usage and the time.
 
     A stored permit may belong to a job that has ended, so the exact usage takes a count of the running jobs. That count is
-    skipped in a partition that certainly has capacity for `job_count` more jobs. The first read judges that by the declared
-    sizes, and is repeated if an override or a key's size is smaller.
+    skipped in a partition that certainly has capacity for `job_count` more jobs. The first read of the usage assumes the
+    declared sizes. The usage is read again if an override or a key's own size turns out to be smaller.
     """
     if not (partitions := sorted(involved)):
         return {}, LockedPartitions({}, (), 0)
@@ -149,7 +149,7 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     times = []
     for row in rows:
         name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, used, wanted, size = row
-        if running is None:  # the running jobs were not counted, so every permit stands for one
+        if running is None:  # the running jobs were not counted, so assume one running job for each permit
             running = taken
         usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size))
         states[Partition(name, key)] = PartitionState(usage, opens_at, recheck_at, bool(adopted))

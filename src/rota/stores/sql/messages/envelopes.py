@@ -1,6 +1,6 @@
 """Posts messages to a key in a SQL database, and hands the messages that a job has left unread to the key's next job.
 
-Each such message has an envelope, which has all that it takes to deliver the message to another job. A key's holder is the
+Each such message has an envelope, which stores everything needed to deliver the message to another job. A key's holder is the
 unfinished job that has the key.
 
 The write that ends a job marks the job's envelopes as abandoned. The next `promote`, or the next post to that key, delivers
@@ -74,7 +74,7 @@ class _Abandoned(NamedTuple):
 
 
 def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | None, *, may_lock: bool) -> Steps[Delivery]:
-    """`ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.inbox.post_steps`."""
+    """Yield the queries of `ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.inbox.post_steps`."""
     new = envelope.job
     id_key = envelope.id_key
     yield from require_steps(ENVELOPES)
@@ -176,10 +176,11 @@ def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
 
 
 def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
-    """Deliver those of a key's abandoned envelopes that move, and return the key's holder afterwards.
+    """Deliver each abandoned envelope of a key for which `moves` is true. Return the key's holder after the deliveries.
 
     `heads` has the first envelope of each inbox. Usually all envelopes come from one job and go to a new job, which takes only
-    a few statements. Otherwise they are delivered one by one, each by the transaction that succeeds in deleting it.
+    a few statements. Otherwise the envelopes are delivered one by one. Only the transaction that deletes an envelope delivers
+    it.
     """
     if holder is None and heads and all(each.moves and each.job == heads[0].job for each in heads):
         [inserted] = yield from insert_steps([heads[0].envelope.job], now)
@@ -191,8 +192,8 @@ def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | N
     for each in abandoned:
         if not each.moves:
             continue
-        claimed = yield "delete_message", each.address
-        if claimed:
+        was_deleted = yield "delete_message", each.address
+        if was_deleted:
             yield "delete_message", each.address | {"name": each.envelope.inbox}  # the message in the envelope
             delivery = yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)
             holder = delivery.job or holder
@@ -201,12 +202,12 @@ def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | N
 
 def _move_all_steps(heads: Sequence[_Abandoned], successor: str, now: Micros | None) -> Steps[None]:
     """Move all abandoned envelopes of one job to the new job `successor`, and restore their messages and ids there."""
-    jobs = _ALL | {"job_id": heads[0].job, "successor": successor}
-    yield "move_envelopes", jobs
+    params = _ALL | {"job_id": heads[0].job, "successor": successor}
+    yield "move_envelopes", params
     for each in heads:
-        yield "unpack_envelopes", jobs | {"name": each.name, "wait_name": each.envelope.inbox}
-    yield "unpack_envelope_ids", jobs
-    yield "delete_moved", jobs
+        yield "unpack_envelopes", params | {"name": each.name, "wait_name": each.envelope.inbox}
+    yield "unpack_envelope_ids", params
+    yield "delete_moved", params
     # `wake` also marks the new job as having links, so that the trigger deals with them when the job ends.
     yield "wake", {"ids": [successor], "name": None, "now": now}
     yield "notify_enqueued", {}

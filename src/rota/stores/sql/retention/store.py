@@ -18,9 +18,12 @@ _WINDOW = 10_000
 """About the most jobs that one query examines."""
 
 _PARTITIONS_PER_JOB = 20
-"""Idle partitions to delete per job of the prune limit. They are small, and every new partition key creates one."""
+"""A batch deletes up to this many idle partitions times `limit`. Partitions are small, and every new key creates one."""
 _MAX_PRUNE_BATCHES = 50
-"""The most batches of idle partitions that one prune deletes, each in its own transaction. New keys may outnumber a batch."""
+"""The most batches of idle partitions that one prune deletes, each in its own transaction.
+
+One batch may not be enough to keep up with new partition keys.
+"""
 _KEPT_PAGE = 1_000
 """How many kept outcomes one query examines. A kept outcome is a deleted job's outcome, stored for the job's followers."""
 _MAX_KEPT_PAGES = 50
@@ -28,7 +31,7 @@ _MAX_KEPT_PAGES = 50
 
 class SqlRetention(SqlFeature):
     _pruned_until: dict[State, Micros]
-    """By state, the last finish time in the previous batch, if that batch was full."""
+    """For each state whose previous batch was full, the latest finish time in that batch."""
     _last_kept = ""
     """Where the next search for unused kept outcomes begins."""
 

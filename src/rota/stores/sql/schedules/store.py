@@ -111,7 +111,7 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
     while True:
         texts = [text for (text,) in (yield "lock_stored_schedule", named)]
         [[at, *fields]] = yield "declared_schedule", named | {"now": now}
-        declared = None if fields[0] is None else ScheduleRow(*fields)  # the fields are null if there is none
+        declared = None if fields[0] is None else ScheduleRow(*fields)  # null fields mean no declared schedule
         stored = next(iter(decode_all(texts)), None)
         before = ScheduleRecords(declared, stored)
         after = change(before, at)
@@ -119,7 +119,7 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
             if after.declared is None:
                 yield "delete_schedule", named
             elif not (yield _swap(before.declared, after.declared)):
-                continue  # a worker has advanced it meanwhile
+                continue  # a worker has advanced the schedule meanwhile
         if after.stored is None and texts:
             yield "delete_stored_schedule", named
         elif after.stored is not None and not texts:

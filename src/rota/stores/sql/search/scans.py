@@ -30,7 +30,7 @@ def scan(
 ) -> Iterator[tuple[str, bool]]:
     """Yield the id of each job examined, and whether the job matches.
 
-    The scan resumes after the id `before`, whichever its direction.
+    The scan resumes just past the id `before`. Despite the name, that also holds if `oldest_first` is true.
     """
     query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
     params = _params(which, attempted)
@@ -47,7 +47,7 @@ def scan(
 def scan_text(
     database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
-    """Like `scan`, with a text filter. Yields one `ScanStep` for each read, and adapts the reads' size to their speed."""
+    """Like `scan`, with a text filter. Yields one `ScanStep` for each read, and sizes the next read by that read's duration."""
     query, first = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
     is_sqlite = database.kind == "sqlite"
     translate = _glob if is_sqlite else _regex

@@ -1,6 +1,10 @@
 """Saves steps and their children in a SQL database, and converts the rows of links.
 
-`known` has links that the running attempt relies on. A write is refused as `DIVERGED` if the stored links differ from them.
+A step is stored as a link, which is a row of `rota_links`. The parameter `known` has the links that the running attempt relies
+on. A write is refused as `DIVERGED` if the stored links differ from the known links.
+
+The return type `Steps` has nothing to do with a job's steps. It is a generator that yields queries and receives their rows, and
+`run_steps` runs it. The functions whose names end in `_steps` return such generators.
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ from rota.stores.sql.insert import add
 
 
 def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[Link], name: str, result: str | None) -> bool:
-    """Save a new step without children in one round trip. If this returns false, `save_step` has to decide."""
+    """Save a new step without children in one round trip. Return false if nothing was saved: then call `save_step`."""
     # The query can check only one known link, and only that the link has succeeded.
     if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
         return False
@@ -48,7 +52,7 @@ def save_step(
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
-        # The step exists. With the same result, this call repeats the one that saved it.
+        # The step is already saved. If its stored result is the same, this call is a harmless repeat.
         found = run_steps(run, _named_steps(job, 1, name, None))
         return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
     run_steps(run, mark_steps(worker, job, claim))
@@ -65,6 +69,7 @@ def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) 
 
 
 def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> Steps[Appended | None]:
+    """Yield the queries of `refusal`."""
     if not (yield "lock_claim", claim_params(worker, job, claim)):
         return Appended.LOST
     for query, page in pages(known):
@@ -95,6 +100,7 @@ def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> in
 
 
 def version_links(run: Run, job: str) -> list[Link]:
+    """Return the job's version as a list of one link, or an empty list if the job has no version."""
     return run_steps(run, _named_steps(job, 1, VERSION_LINK, None))
 
 
@@ -103,7 +109,7 @@ def replace_children(
 ) -> bool:
     """Insert new children in place of a step's children that a retry found missing. Return false if the claim is lost.
 
-    `children` has the new jobs by the numbers of their links.
+    `children` maps the number of each link to the new job for that link.
     """
     if not run("lock_claim", claim_params(worker, job, claim)):
         return False
@@ -116,7 +122,7 @@ def replace_children(
 
 
 def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
-    """Record that a child of each of these gathers runs at most once. Each gather is a row of a job and a step's name.
+    """Record that a child of each of these gathers runs at most once. A row of `gathers` has a job id and a step name.
 
     The given gathers get the mark `AT_MOST_ONCE`. Their jobs may themselves be children of other gathers. The loop climbs to
     those ancestor gathers, one level in each pass, and gives them the mark `LEADS_TO_ONCE`.
@@ -130,7 +136,10 @@ def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
 
 
 def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
-    """Save steps, each a name and a value, in the caller's transaction. The last step decides the result.
+    """Yield the queries that save a job's steps in the caller's transaction.
+
+    `links` has the name and the result of each step. The generator returns `LOST` if the claim is no longer current. Otherwise
+    it returns `SAVED` if the last step was inserted, and `EXISTS` if that step was already stored.
 
     `prepared` is true if the job has already been marked as having steps. The job is not locked, so its lease can be lost
     before the commit. The primary key of the links still lets only one attempt commit a step.
@@ -146,7 +155,7 @@ def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str
 
 
 def has_written_steps() -> Steps[bool]:
-    """Return whether the caller's transaction may have written anything."""
+    """Yield the query `has_written`. The generator returns whether the caller's transaction may have written anything."""
     return bool((yield "has_written", {}))
 
 
@@ -156,7 +165,10 @@ def kept_outcome(row: Row) -> KeptOutcome:
 
 
 def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
-    """Mark a running job as having steps, so that it no longer expires and its links are dealt with when it ends."""
+    """Yield the query that marks a running job as having steps.
+
+    A marked job no longer expires, and its links are processed when the job ends.
+    """
     yield "mark_steps", claim_params(worker, job, claim)
 
 

@@ -143,7 +143,7 @@ def dump_partitions(read: Read, after: LimitState | None, limit: int) -> list[Li
 
 
 def load_partitions(run: Run, partitions: Sequence[LimitState]) -> int:
-    """Merge limit state, keeping the later of each two timestamps. Return how many partitions changed."""
+    """Merge limit state into the stored state, and return how many partitions changed. The later timestamp always wins."""
     if not partitions:
         return 0
     [[changed]] = run("load_partitions", {"partitions": as_json([astuple(partition) for partition in partitions])})
