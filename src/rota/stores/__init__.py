@@ -94,7 +94,10 @@ def is_built_in(url: str) -> bool:
 
 
 def as_it_is(url: str) -> dict[str, Any]:
-    """Return the options with which to open a store by its URL alone, so that no setting that its app chose is changed."""
+    """Return the options for opening a store without changing a setting that its app chose, when only the URL is known.
+
+    Only SQLite needs such an option: the file keeps its journal mode, unless the URL sets one.
+    """
     url = normalize_url(url)
     return {"journal": "kept"} if scheme_of(url) == "sqlite" and "journal" not in split_sqlite_options(url)[1] else {}
 

@@ -33,7 +33,7 @@ from rota.stores.base.waiter import Waiter
 
 _MAX_EXAMINED = 500
 _FEATURE_OF = {method: feature for feature in reversed(Feature) for method in feature.value}
-"""The first feature that names each method. The features are read in reverse, so that an earlier one overwrites a later."""
+"""Maps each method name to the first feature that lists it. The loop runs in reverse, so that the first feature wins."""
 
 _EMPTY: dict[str, type] = {
     **dict.fromkeys(("links", "steps", "followers", "unsettled_counts", "locked_jobs", "rooms"), list),
@@ -57,8 +57,8 @@ _EMPTY: dict[str, type] = {
 }
 """The methods whose replacement does nothing, each with the type of its empty result.
 
-Add a new method here only if it is a read that an already released feature calls. The empty result is then correct, because a
-store has no data of a feature that it refuses.
+Add a new method here only if it is a read, and a feature that is already released calls it. The empty result is correct for
+such a read: a store that refuses a feature holds no data for that feature.
 """
 
 _REFUSALS = {
@@ -103,11 +103,14 @@ _NEEDS = {
     "at_most_once": "record_starts",
     "limits": "admit",
 }
-"""The features that have no operation of their own to refuse, each with a method whose presence shows support for it."""
+"""The features that have no store method of their own. A store supports each feature if it has the method listed here."""
 
 
 def refusal(store: Store, feature: str, remedy: str = "") -> NotSupported | None:
-    """Return the error for one of `_NEEDS` if the store lacks that feature. `remedy` says how to do without."""
+    """Return the error to raise if the store lacks this feature, or `None` if the store supports it.
+
+    `feature` is a key of `_NEEDS`. `remedy` is advice on how to manage without the feature, and becomes part of the message.
+    """
     if implements(store, _NEEDS[feature]):
         return None
     alternative = f"{remedy}, or " if remedy else ""
@@ -115,9 +118,10 @@ def refusal(store: Store, feature: str, remedy: str = "") -> NotSupported | None
 
 
 def extended(store: Store, needs: str | None = None) -> ExtendedStore:
-    """Return a built-in store itself, and any other in a wrapper. Does no I/O.
+    """Return the store as an `ExtendedStore`. A built-in store is returned unchanged, and any other is wrapped. Does no I/O.
 
-    The wrapper raises `NotSupported` for a method that has no replacement. `needs` names a method to check now.
+    The wrapper raises `NotSupported` for a missing method that has no replacement. If `needs` names a method that the store
+    does not implement, this function raises `NotSupported` at once.
     """
     if needs is not None and not implements(store, needs):
         raise _refusal(store, needs)
@@ -151,7 +155,10 @@ def check_options(store: Store, job: NewJob) -> None:
 
 
 def checked_jobs(store: Store, jobs: Iterable[NewJob]) -> Iterable[NewJob]:
-    """Return the jobs, checking their options as they are read. A sequence is checked now, and returned as a list."""
+    """Return the jobs, checked with `check_options` unless the store is built in.
+
+    A `Sequence` is checked at once, and returned as a list. Any other iterable is checked lazily, as each job is read.
+    """
     if _is_built_in(store):
         return jobs
 
@@ -189,13 +196,19 @@ class _Wrapper:
 
 
 class _Replacements:
-    """Methods of `ExtendedStore` written with those of `Store`, however slow. No more are added: a new feature is refused."""
+    """Implements methods of `ExtendedStore` with the methods of `Store`, even where that is slow.
+
+    Do not add replacements. A store that lacks the methods of a new feature is refused that feature.
+    """
 
     def __init__(self, store: Store) -> None:
         self._store = store
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
-        """Call `finish`. A store without `finish_after` cannot have joined a transaction, so none is committed or open."""
+        """Call `finish`, and report no transaction as committed or open.
+
+        A store without `finish_after` cannot have joined a caller's transaction.
+        """
         return Settled(frozenset(), self._store.finish(worker, ends, None, now).counted, frozenset())
 
     def append_step(
@@ -209,7 +222,10 @@ class _Replacements:
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
     ) -> Appended:
-        """The check is not atomic with the write, but a write that is repeated after an outage checks again."""
+        """Check that the `known` links are stored, then save the step.
+
+        The check is not atomic with the write. However, a write that is repeated after an outage repeats the check too.
+        """
         store = extended(self._store)
         if not has_links(store.links, known):
             return Appended.DIVERGED
@@ -276,7 +292,7 @@ class _Replacements:
         return Partial(self._retrying(rows)) if len(rows) == limit else self._retrying(rows)
 
     def _retrying(self, rows: Sequence[JobRow]) -> list[FailedJob]:
-        """Return those of these waiting jobs whose last attempt raised an error."""
+        """Return a `FailedJob` for each of these waiting jobs whose last attempt raised an error."""
         jobs = []
         for row in rows:
             attempts = self._store.attempts(row.id) if row.attempt else []

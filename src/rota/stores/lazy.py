@@ -20,8 +20,8 @@ log = logging.getLogger("rota")
 class LazyStore:
     """Opens the store on first use, once for all threads. An app reaches its store only through this object.
 
-    `accident` says why the URL may be unintended. That reason is logged at the first use, unless the URL has been replaced by
-    then. If `make` is given, it creates the store in place of `open_store`.
+    `accident` is the reason why the URL may be unintended, such as "ROTA_URL is empty". That reason is logged at the first use,
+    unless the URL has been replaced by then. If `make` is given, it creates the store in place of `open_store`.
     """
 
     def __init__(
@@ -92,7 +92,10 @@ class LazyStore:
 
     @contextmanager
     def borrow(self) -> Iterator[Store]:
-        """Yield the store if it is open, else an unopened store that is closed afterwards. For calls that must not open it."""
+        """Yield a store for a call that must not open the app's store.
+
+        If the app's store is already open, it is yielded. Otherwise a new, unopened store is yielded, and closed afterwards.
+        """
         if self._store is not None:
             yield self._store
             return
@@ -118,15 +121,16 @@ class LazyStore:
 
     def close(self) -> None:
         """Close the store if it is open. It can be opened again."""
+        # Check before taking the lock. A thread that is opening the store holds it while it waits for an unresponsive server.
         if self._store is None:
-            return  # without the lock, which a thread holds for as long as it waits for an unresponsive server
+            return
         with self._opening:
             if self._store is not None:
                 self._store.close()
                 self._store = None
 
     def export(self) -> tuple[str, bytes | None]:
-        """Return the URL in use and the pickled store options, for `adopt`. Options that cannot be pickled are left out."""
+        """Return the URL in use and the pickled store options, for `adopt`. If pickling fails, the options are `None`."""
         import pickle  # only isolated tasks need it
 
         options = None

@@ -10,7 +10,7 @@ from rota.model import Count, JobRow, KeptOutcome, Link, NewJob, Waiting
 
 
 class WorkflowStore(Protocol):
-    """The methods of `Feature.WORKFLOWS`, which eager mode also implements. With them, a store follows these rules.
+    """The methods of `Feature.WORKFLOWS`, which eager mode also implements. A store that has them must follow these rules.
 
     - `insert` stores a job as `scheduled` and due `NEVER` if the job has `after`, or has an unfinished predecessor in its
       `sequence`. A parent may come earlier in the same insert. An unknown parent raises `JobNotFound`, and nothing is inserted.
@@ -33,7 +33,7 @@ class WorkflowStore(Protocol):
     - If all jobs of a `Count` wait for other jobs, `counts` reports `NEVER` as their oldest due time.
     - `dump` and `load` transfer `ExportedJob.links` and `ExportedJob.ticket`.
     - The reasons and errors are those of `rota.rules.dependencies`.
-    - The first link, step or sequence shuts out older workers (`ExtendedStore.require`).
+    - After the first link, step or sequence, older workers can neither claim nor register (see `ExtendedStore.require`).
     """
 
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
@@ -103,11 +103,11 @@ class DependencyOperations(WorkflowStore, Protocol):
         ...
 
     def followed(self, ids: Sequence[str]) -> list[str]:
-        """Return those of these jobs that may have followers, at less cost than `followers` for each."""
+        """Return the ids of the listed jobs that may have followers. This costs less than calling `followers` for each job."""
         ...
 
     def with_links(self, ids: Sequence[str]) -> list[str]:
-        """Return those of these jobs that have a link, and so steps, dependencies or children."""
+        """Return the ids of the listed jobs that have a link, which means that they have steps, dependencies or children."""
         ...
 
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:

@@ -122,8 +122,10 @@ def postgres_state(error: BaseException) -> str | None:
 class Dialect(Protocol):
     """Translates a store's queries into statements for the caller's connection, and the results into rows.
 
-    A dialect may also have `wrap(steps)`, which returns the steps with statements of its own before and after them. If a
-    dialect has a true `learns_on_demand`, then `check` raises `Unverified` where it would otherwise call `learn`.
+    A dialect may have two optional members:
+
+    - `wrap(steps)` returns `steps` with the dialect's own statements added before and after them.
+    - If the attribute `learns_on_demand` is true, `check` raises `Unverified` instead of calling `learn`.
     """
 
     system: str
@@ -150,7 +152,7 @@ class Dialect(Protocol):
         ...
 
     def check(self, known_as: object | None) -> Steps[None]:
-        """Verify that the connection is to the store's database. Raises `WrongDatabase`, naming both, if it is not.
+        """Verify that the connection is to the store's database. Otherwise raise `WrongDatabase`, naming both databases.
 
         `known_as` is an object that identifies the connection, or `None`. With such an object, the connection is checked only
         once. The dialect does not keep the object alive.

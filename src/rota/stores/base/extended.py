@@ -50,7 +50,6 @@ class ExtendedStore(
     """The interface of the built-in stores. Methods that no `Feature` names may change in any release.
 
     A custom store may implement any part, and must not inherit from this class. `rota.stores.fallback` supplies the rest.
-
     """
 
     def require(self, gate: Gate) -> None:
@@ -72,14 +71,14 @@ class ExtendedStore(
         ...
 
     def try_insert(self, jobs: Sequence[NewJob], now: Micros | None = None, *, again: bool = False) -> list[Inserted]:
-        """Like `insert`, but raise `Locked` after a brief wait for a lock. With `again`, it does not wait at all.
+        """Like `insert`, but raise `Locked` after a brief wait for a lock. If `again` is true, do not wait at all.
 
         Only a store with row locks has this method, so ask `implements` first.
         """
         ...
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
-        """Return the locked jobs, or only this one if it is locked. A read-only user gets none."""
+        """Return the locked jobs. With `id`, return only that job, if it is locked. A read-only user gets an empty list."""
         ...
 
     def key_values(self) -> KeyValues:

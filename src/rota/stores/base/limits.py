@@ -65,9 +65,9 @@ class Limits(Protocol):
         ...
 
     def costs(self, job: str, task: str, args: str) -> Mapping[str, int] | None:
-        """Return a job's costs by limit name, or `None` if the costs are invalid, in which case the job needs no partition.
+        """Return a job's costs by limit name, or `None` if the costs are invalid.
 
-        Called only if a rate has costs.
+        A job with invalid costs needs no partition. This method is called only if a rate limit has costs.
         """
         ...
 
@@ -87,7 +87,7 @@ class LimitOperations(Protocol):
 
         `jobs` has the rate partitions of each job, by job id. A job gets no start time if it could not start within
         `rota.rules.limits.admission.RETRY_HORIZON`. A store that has this method also honours `ClaimRequest.starts`. `costs` is
-        passed only to a store that has `backlogs`.
+        passed only to a store that has the method `backlogs`.
         """
         ...
 
@@ -104,8 +104,8 @@ class LimitOperations(Protocol):
         """Set or clear the sizes of single keys. Each key is named once. The held jobs of these keys are examined again.
 
         A key's size applies to the partitions that `rota.rules.limits.key_text.spellings` names. From the next claim on, it is
-        used wherever the size of the limit would be used. Key sizes are never pruned. Storing the first key size shuts out
-        older workers.
+        used wherever the size of the limit would be used. Key sizes are never pruned. Once the first key size is stored,
+        older workers can neither claim nor register.
         """
         ...
 
@@ -114,7 +114,7 @@ class LimitOperations(Protocol):
         ...
 
     def list_key_sizes(self, limit: int, after: tuple[str, str] = ("", "")) -> list[KeySize]:
-        """Return up to `limit` sizes of keys that follow `after`, by the code points of their limit and key."""
+        """Return up to `limit` key sizes that follow `after`. They are ordered by (limit name, key), comparing code points."""
         ...
 
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:

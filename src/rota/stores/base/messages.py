@@ -15,7 +15,9 @@ from rota.stores.base.gates import Gate
 
 
 class SignalStore(WorkflowStore, Protocol):
-    """The methods for signals and streams, which eager mode also implements. With them, a store follows these rules.
+    """The methods for signals and streams, which eager mode also implements.
+
+    A store that has these methods must follow these rules.
 
     - A job that was snoozed with `listens` is woken, which means queued early, by any of three events: a signal to the job is
       committed, one of its children does not succeed, or the last child of a step finishes. No other waiting job is affected.
@@ -61,13 +63,13 @@ class MessageOperations(SignalStore, Protocol):
     def keep_signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         """Like `signal`, but a failed or cancelled job stores the signal for its retry.
 
-        In such a job, the new signal replaces a rejected signal, whose mark is deleted. The new signal also replaces a timeout
-        whose error was not caught.
+        In such a job, the new signal replaces a signal that was rejected because its value did not fit its type. The `REJECTED`
+        mark of that signal is deleted. The new signal also replaces a timeout whose error was not caught.
         """
         ...
 
     def signal_waits(self, limit: int) -> list[SignalWait]:
-        """Return up to `limit` waits of scheduled jobs for signals that have not come, the longest first.
+        """Return up to `limit` waits of scheduled jobs for signals that have not arrived, the longest wait first.
 
         A store that examines only some scheduled jobs returns a `Partial`, and examines at least `limit` of them.
         """

@@ -1,4 +1,8 @@
-"""The store roles for steps, and the check that a store still has the links that a run knows."""
+"""The store roles for steps, and the check that a store still has the links that a run has seen.
+
+A link is a record that belongs to a job, such as a saved step, a signal, or a reference to a parent or child job. A link has a
+name and a number, `n`.
+"""
 
 from __future__ import annotations
 
@@ -14,18 +18,19 @@ from rota.model.workflows import Appended, Restart
 from rota.stores.base.messages import SignalStore
 
 Query = tuple[str, int, str, tuple[str, int] | None]
-"""The arguments of `WorkflowStore.links`."""
+"""The arguments of `WorkflowStore.links`: `job`, `limit`, `name` and `after`."""
 ReadLinks = Callable[[str, int, str, tuple[str, int] | None], list[Link]]
 
 _PAGE = 500
+"""The most links that one query reads."""
 
 
 class JournalStore(SignalStore, Protocol):
     """Writes that succeed only if the links that the run has seen are unchanged. Eager mode also implements them.
 
-    A write returns `LOST` if the worker does not hold this claim. A write returns `DIVERGED` if one of the `known` links is
-    missing from the store, or is stored with another outcome or another result. The result is not compared if the known link's
-    result is `None`.
+    Each write takes `known`, the links that the run has seen. A write returns `LOST` if the worker does not hold this claim of
+    the job. A write returns `DIVERGED` if a known link is missing from the store, or is stored with another `outcome` or
+    another `result`. If a known link's `result` is `None`, any stored `result` matches.
 
     After `LOST` or `DIVERGED`, nothing has changed. The check is atomic with the write, and its cost does not depend on the
     job's other links.
@@ -42,41 +47,53 @@ class JournalStore(SignalStore, Protocol):
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
     ) -> Appended:
-        """Like `save_step`. It also returns `DIVERGED` if the step exists with another result."""
+        """Check `known`, then save a step as `save_step` does. Also returns `DIVERGED` if the step has another `result`."""
         ...
 
     def append_links(
         self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
     ) -> Appended:
-        """Like `add_links`."""
+        """Check `known`, then store `links` as `add_links` does."""
         ...
 
     def server_start(self) -> int:
-        """Return a number that changes when another server takes over the callers' transactions. Zero if none can."""
+        """Return a number with which to detect a failover or restart of the database server.
+
+        Postgres returns the server's start time. A store returns zero if no failover can affect a caller's transaction.
+        """
         ...
 
 
 class StepOperations(JournalStore, Protocol):
-    """Versions, and retries from a step.
+    """The operations for task versions, and for retrying a job from a step.
 
-    With `retry_from` and `keep_signal`, a store follows these rules.
+    A store that has the methods `retry_from` and `keep_signal` must follow the rules below. A mark is a link that records a
+    fact about a signal or a gather. A gather is a step that enqueues child jobs and waits for them.
 
-    - A manual retry of a finished job drops each signal that has the mark `REJECTED`, with its wait and the mark.
-    - Before `record_starts` returns, a start with `at_most_once` marks the gather that enqueued the job as `AT_MOST_ONCE`. It
-      also marks each ancestor of that gather as `LEADS_TO_ONCE`.
+    - A signal whose value did not fit its type has the mark `REJECTED`. A manual retry of a finished job deletes each such
+      signal, the job's wait for that signal, and the mark itself.
+    - When `record_starts` records a start with `at_most_once`, it marks the gather that enqueued the job as `AT_MOST_ONCE`. It
+      also marks each ancestor of that gather as `LEADS_TO_ONCE`. The marks are stored before `record_starts` returns.
     - A retry repeats no child of a gather that is marked `AT_MOST_ONCE`.
-    - The children of a gather with either mark never become `MISSING`.
+    - If a gather is marked `AT_MOST_ONCE` or `LEADS_TO_ONCE`, its children never become `MISSING`. (`MISSING` means that a
+      child is no longer stored, and has to be enqueued again.)
     """
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
-        """Take the locks for saving steps in the caller's transaction. Only SQL stores have this, so ask `implements` first."""
+        """Take the locks that are needed to save steps in the caller's transaction.
+
+        Only SQL stores have this method, so check for it with `rota.stores.fallback.implements` first.
+        """
         ...
 
     def shield_jobs(self, worker: str, claims: Mapping[str, int], *, shielded: bool, has_steps: bool) -> None:
-        """Begin or stop postponing writes to these running jobs. `claims` has their claim numbers by job id.
+        """Shield these running jobs from Rota's own writes, which could conflict with a task's open transaction.
 
-        Only Postgres has this method. A shielded job stores no progress, and can still be cancelled or rescued. With
-        `has_steps`, the call also does what `prepare_steps` does.
+        While a job is shielded, its progress is not stored, and its new followers and signals stay pending. The job can still
+        be cancelled or rescued. The shield lasts until a call with `shielded=False`, or until the claim ends.
+
+        `claims` maps each job's id to its claim number. If `has_steps` is true, the call also does the work of `prepare_steps`.
+        Only the Postgres store has this method.
         """
         ...
 
@@ -85,17 +102,17 @@ class StepOperations(JournalStore, Protocol):
         ...
 
     def pin_version(self, worker: str, job: str, claim: int, version: int) -> int | None:
-        """Give a running job this version unless it has one, and return its version. Durable on return.
+        """Set a running job's version unless the job already has one, and return the job's version. Durable on return.
 
         Returns `None`, and changes nothing, unless the worker holds this claim. A store with this method follows these rules.
 
-        - Claims and rows report the version, also of a finished job, and `dump` and `load` transfer the version.
+        - Claims and job rows include the version, even after the job has finished. `dump` and `load` transfer the version.
         - A debounced call clears the version. A retry that drops steps also clears the version, if the job has no steps left.
           Other retries keep the version.
-        - `links` with the name `VERSION_LINK` returns the version as a `version_link`, which may be among the `known` links of
-          a write.
+        - `links` with the name `VERSION_LINK` returns the version as a `version_link`. That link may be among the `known`
+          links of a write.
         - `workers` reports `WorkerRow.task_versions` and `WorkerRow.fault`.
-        - The first version shuts out older workers (`require`).
+        - Once the first version is stored, older workers can neither claim nor register (see `ExtendedStore.require`).
         """
         ...
 
@@ -104,11 +121,13 @@ class StepOperations(JournalStore, Protocol):
         ...
 
     def retry_fresh(self, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
-        """Retry jobs like `change`. Those that are retried lose their steps, and their unfinished children are cancelled."""
+        """Retry jobs as `change` does. Each retried job loses its steps, and its unfinished children are cancelled."""
         ...
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
-        """Retry a job like `change`, and atomically drop what `restart` lists. The job keeps its other steps in any state.
+        """Retry a job as `change` does, and atomically drop the links and stream values that `restart` lists.
+
+        The job keeps its other steps, whichever state it is retried from.
 
         Nothing is dropped unless the job is retried. The unfinished children of the deleted links are cancelled. Returns
         `None`, and changes nothing, if the job exists and its claim number is no longer `restart.claim`.
@@ -126,14 +145,14 @@ class StepOperations(JournalStore, Protocol):
 
 
 def has_links(read: ReadLinks, known: Sequence[Link]) -> bool:
-    """Return whether each of these links is stored with its outcome, and with its result unless that is `None`."""
+    """Return whether each known link is stored with the same `outcome` and `result`. A known `result` of `None` matches any."""
     return all(has_page(read(*query), page) for query, page in pages(known))
 
 
 def pages(known: Sequence[Link]) -> Iterator[tuple[Query, list[Link]]]:
-    """Yield the links in groups, each with the query that reads the group.
+    """Split the links into pages, and yield each page with the query that reads it from the store.
 
-    The links of a group have the same name, and their numbers lie in one block of `_PAGE` numbers.
+    The links of a page have the same name, and their numbers lie in one block of `_PAGE` numbers.
     """
     ordered = sorted(known, key=attrgetter("name", "n"))
     for (job, name, _), group in groupby(ordered, lambda link: (link.job, link.name, link.n // _PAGE)):
@@ -145,10 +164,12 @@ def pages(known: Sequence[Link]) -> Iterator[tuple[Query, list[Link]]]:
 
 
 def has_page(read: Sequence[Link], page: Sequence[Link]) -> bool:
-    """Like `has_links`, for one group of `pages` and the links that its query has read."""
+    """Like `has_links`, for one page of known links. `read` has the stored links that the page's query returned."""
     stored = {link.n: link for link in read}
     for link in page:
         found = stored.get(link.n)
-        if found is None or found.outcome is not link.outcome or link.result not in (None, found.result):
+        if found is None or found.outcome is not link.outcome:
+            return False
+        if link.result not in (None, found.result):
             return False
     return True

@@ -22,14 +22,14 @@ class WorkerRegistry(Protocol):
     def leave(self, worker: str, now: Micros | None = None) -> None:
         """Unregister a worker, and requeue its jobs without using an attempt.
 
-        A job whose cancellation was requested is cancelled instead. An unknown worker is ignored, here and in `rest`.
+        A job whose cancellation was requested is cancelled instead. An unknown worker is ignored.
         """
         ...
 
     def expire(self, worker: str, now: Micros | None = None) -> None:
         """Expire the lease of a worker that is known to be dead, so that the next `lost` rescues its jobs.
 
-        Their attempts count, as with any expired lease. An unknown worker is ignored.
+        The attempts of those jobs count, as with any expired lease. An unknown worker is ignored.
         """
         ...
 
@@ -44,7 +44,7 @@ class WorkerRegistry(Protocol):
     def rest(self, worker: str, asleep: bool) -> None:
         """Mark the worker as idle, so that inserts notify it, or as busy.
 
-        After marking itself idle, the worker polls the queue once more before it sleeps.
+        After marking itself idle, the worker polls the queue once more before it sleeps. An unknown worker is ignored.
         """
         ...
 
@@ -55,18 +55,21 @@ class WorkerRegistry(Protocol):
     def lost(self, limit: int, now: Micros | None = None) -> Reaped:
         """Rescue up to `limit` jobs of workers whose lease has expired, and remove those workers once they have no jobs.
 
-        A lease expires at `lease_until`, not after it. The lost attempt counts. A job with attempts left is requeued
-        immediately. Any other job fails, with the attempt outcome `lost` and the reason "worker lost: …". A job whose
-        cancellation was requested is cancelled. A worker that comes back is fenced: it is no longer registered. `next_in` is
-        zero while more jobs remain. `ExtendedStore` has the rules for recorded starts.
+        A lease expires at `lease_until`, not after it. A removed worker that comes back is fenced: it is no longer registered.
+        The result's `next_in` is zero while more jobs remain to be rescued.
 
-        A store that counts `Claimed.spared` gives a job its attempt back if `rota.rules.retry.crashes.may_be_spared` allows it
-        and the worker has other jobs. Such a store exceeds `limit` rather than leave that job behind as its worker's only job.
+        The lost attempt counts. A job with attempts left is requeued immediately. Any other job fails, with the attempt outcome
+        `lost` and the reason "worker lost: …". A job whose cancellation was requested is cancelled. `WorkerOperations` has the
+        rules for recorded starts.
+
+        A store that counts `Claimed.spared` may spare a job, which means that the lost attempt does not count. A job is spared
+        if `rota.rules.retry.crashes.may_be_spared` allows it and its worker has other jobs. Such a store exceeds `limit` rather
+        than leave that job behind as its worker's only job.
         """
         ...
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
-        """Requeue the worker's claimed jobs other than `in_hand`, without using an attempt, and return how many there were.
+        """Requeue the worker's claimed jobs whose ids are not in `in_hand`, without using an attempt. Return their number.
 
         A worker calls this after a connection broke during a claim, which may have claimed jobs that the worker never received.
         A job whose cancellation was requested is cancelled instead, and is included in the count.
@@ -76,7 +79,10 @@ class WorkerRegistry(Protocol):
 
 @runtime_checkable
 class HeldQueues(Protocol):
-    """Optional. Without this role, a worker discovers a queue that no task declares only while the queue has queued jobs."""
+    """An optional role that lets a worker discover queues whose jobs are all held.
+
+    Without this role, a worker discovers an undeclared queue (one that no task names) only while the queue has queued jobs.
+    """
 
     def waiting_queues(self) -> tuple[list[str], list[str]]:
         """Return the queues that have queued jobs and those that have held jobs, in one round trip.
@@ -93,8 +99,8 @@ class SelectiveWakeups(Protocol):
     def rest_until_needed(self, worker: str, poll: Micros) -> None:
         """Like `rest(worker, True)`, for a worker that skips no task and calls `promote` at least once per `poll`.
 
-        The store may then leave the timers of scheduled jobs to other idle workers. On this store object, `promote` then
-        reports only jobs that are already due. `promote` also wakes one worker fewer, because the calling worker claims
+        The store may then rely on other idle workers to wake up when a scheduled job is due. Calls of `promote` on this store
+        object then report only jobs that are already due. They also wake one worker fewer, because the calling worker claims
         afterwards.
         """
         ...
@@ -107,7 +113,7 @@ class SelectiveWakeups(Protocol):
 class WorkerOperations(Protocol):
     """Requests to workers, and recorded starts.
 
-    With `record_starts`, a store follows these rules.
+    A store that has the method `record_starts` must follow these rules.
 
     - If a worker has `records_starts`, a job whose current claim has no recorded start has not begun. If such a job is on its
       last attempt, `lost` releases the job, and the attempt does not count. The job is not in the result of `lost`, though it
@@ -120,22 +126,22 @@ class WorkerOperations(Protocol):
     - When `lost`, `leave` or `reconcile` requeues a job whose current claim has a recorded start, the job loses its expiry
       time.
     - `workers` reports `records_starts`, and `dump` and `load` transfer `ExportedJob.start`.
-    - The first start with `at_most_once` shuts out older workers (`require`).
+    - After the first start with `at_most_once`, older workers can neither claim nor register (see `ExtendedStore.require`).
     """
 
     def retire(self, worker: str) -> None:
-        """Record that a worker only finishes its jobs: its row lists no queues from now on. An unknown worker is ignored.
+        """Record that a worker claims no more jobs, and only finishes those that it has. Its row then lists no queues.
 
-        A store that has this method also honours `ClaimRequest.skip_tasks`.
+        An unknown worker is ignored. A store that has this method also honours `ClaimRequest.skip_tasks`.
         """
         ...
 
     def ask_workers(self, workers: Sequence[str], request: str) -> list[str]:
-        """Store a `WorkerRequest` for those of these workers that have `takes_requests`, and return their ids.
+        """Store a `WorkerRequest` for each listed worker that has `takes_requests`, and return the ids of those workers.
 
-        Durable on return. The request replaces the worker's last request, except that only another stop replaces a stop. `beat`
-        and `workers` report the request. A store with this method also keeps `takes_requests` and `quiet` of the `WorkerRow`
-        that is passed to `join`.
+        Durable on return. The request replaces the worker's last request, but a stop request is replaced only by another stop
+        request. `beat` and `workers` report the request. A store with this method also keeps `takes_requests` and `quiet` of
+        the `WorkerRow` that is passed to `join`.
         """
         ...
 

@@ -15,10 +15,10 @@ from rota._utils.clock import monotonic
 log = logging.getLogger("rota")
 
 DEFAULT_TIMEOUT = 20.0
-"""Seconds without a reply after which a connection is replaced. An idle one is pinged after a quarter of that."""
+"""Seconds without a reply after which a connection is replaced. An idle connection is pinged after a quarter of that time."""
 
 _UNKNOWN_TIMEOUTS = 15
-"""How many timeouts a wait may last while nobody can tell whether the server is working on the request."""
+"""The longest wait, as a multiple of the timeout, while probes cannot tell whether the server is working on the request."""
 
 
 class Activity(Enum):
@@ -47,7 +47,7 @@ class Probe(Protocol):
 class Deadline:
     """Decides when one connection counts as silent. It belongs to the thread that uses the connection.
 
-    The connection calls `restart` when it begins to wait and whenever data moves, and `check` while nothing does.
+    The connection calls `restart` when it begins to wait and whenever data moves, and calls `check` while no data moves.
 
     >>> deadline = Deadline(20.0, "the shop", TimeoutError)
     >>> 0 < deadline.check(arrived=lambda: False) <= deadline.interval
@@ -124,13 +124,14 @@ class Deadline:
         return self.expired
 
     def _excuse(self, now: float) -> None:
-        """Keep waiting although the probe got no connection, for `_UNKNOWN_TIMEOUTS` timeouts in all. Warn once.
+        """Restart the timeout after a probe that got no connection, and log one warning if the wait is long.
 
-        Lock waits are a common reason why no connection is left for a probe.
+        The request may only be waiting for a lock: lock waits are a common reason why no connection is left for a probe. The
+        whole wait is limited to `_UNKNOWN_TIMEOUTS` times the timeout.
         """
         alive_at = max(self._since, self._busy_at)
         limit = _UNKNOWN_TIMEOUTS * self.timeout
-        # One full timeout still follows the last excuse, so the excuses stop one timeout before the limit.
+        # A full timeout follows the last restart, so stop restarting one timeout before the limit.
         if now - alive_at <= limit - self.timeout:
             self._excused_at = now
         if now - alive_at >= self.timeout and self._warned_at <= alive_at:

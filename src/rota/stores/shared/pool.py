@@ -55,11 +55,13 @@ class ConnectionPool(Generic[K, W]):
         self._pid = os.getpid()  # set last: other threads take it to mean that the pool is ready
 
     def acquire(self, kind: K) -> tuple[W | None, K, int]:
-        """Return the most recently released connection of this kind, its kind, and the generation to pass to `release`.
+        """Return a connection or `None`, the connection's kind, and the generation to pass to `release`.
 
-        If none is idle, the connection is `None` and the caller opens one. It already counts as open, so call `discard` if
-        opening fails. A full pool returns an idle connection of another kind, or else waits for one. Raises `StoreUnavailable`
-        after 30 seconds.
+        - If connections of this kind are idle, the most recently released one is returned.
+        - Otherwise, if the pool has a free slot, the connection is `None` and the caller opens one. The slot is already taken,
+          so call `discard` if opening fails.
+        - A full pool returns an idle connection of another kind. If no connection is idle, the call waits for a connection or a
+          free slot, and raises `StoreUnavailable` after 30 seconds.
         """
         self._after_fork()
         with self._lock:
@@ -84,7 +86,10 @@ class ConnectionPool(Generic[K, W]):
         return None
 
     def release(self, connection: W, kind: K, generation: int) -> bool:
-        """Return a connection to the pool. `False` means that the pool was cleared meanwhile: close it and call `discard`."""
+        """Put a connection back into the pool, and return whether the pool accepted it.
+
+        The pool rejects a connection that was acquired before the last `clear`. Close such a connection and call `discard`.
+        """
         with self._lock:
             if generation != self._generation:
                 return False

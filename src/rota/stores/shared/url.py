@@ -51,7 +51,7 @@ def mark_explicit_none(init: F) -> F:
 def choose_url(url: str | None) -> tuple[str, str | None]:
     """Return the URL to use, and the reason why that URL may be unintended, or `None`.
 
-    There is a reason if Rota falls back on a local file and an unset environment variable looks like the cause.
+    A reason is returned if Rota would use a local file, and the likely cause is an environment variable that is unset or empty.
     """
     if url is not None and url is not _EXPLICIT_NONE:
         if not isinstance(url, str):
@@ -119,7 +119,9 @@ def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
 
 
 def _sqlite_url(rest: str, given: str) -> str:
-    """Return a SQLite URL with `~` expanded, and without stray white space or quotes unless a file has that very name.
+    """Return a SQLite URL with `~` expanded, and without stray white space or quotes.
+
+    The white space or quotes are kept if a file with exactly that name exists.
 
     `rest` is the text after `:///` in the trimmed URL, and `given` is the URL as the user wrote it.
     """

@@ -56,7 +56,7 @@ class Waiters:
         return notifier.add(id)
 
     def close(self) -> None:
-        """Close the connection. The current waiters go on by polling."""
+        """Close the connection. The current waiters fall back to polling."""
         if (notifier := self._by_process.pop(os.getpid(), None)) is not None:
             notifier.close()
 
@@ -66,17 +66,19 @@ class _Notifier:
 
     def __init__(self, open_watch: Callable[[], JobWatch]) -> None:
         self._open_watch = open_watch
-        self._lock = threading.RLock()  # the garbage collector may end an abandoned coroutine's wait at any time
+        # The lock is reentrant because the garbage collector may end an abandoned coroutine's wait at any time. That calls
+        # `_remove`, possibly in a thread that already holds the lock.
+        self._lock = threading.RLock()
         self._waiters: dict[str, set[Waiter]] = {}
         self._changed: set[str] = set()
-        """The jobs that have gained a waiter or lost their last one since the thread looked."""
+        """The jobs that have gained a waiter or lost their last waiter since the last `_take_changes`."""
         self._wakeup = Wakeup()
         self._thread: threading.Thread | None = None
         self._closed = False
         self._warned = False
         self._used_at = 0.0
         self._reliable_until = 0.0
-        """Until when the waiters can rely on being woken. After that they poll."""
+        """The monotonic time until which the waiters can rely on being woken. After that time they poll."""
 
     def add(self, id: str) -> Waiter:
         waiter = Waiter(lambda: monotonic() < self._reliable_until, lambda: self._remove(id, waiter))
@@ -138,7 +140,7 @@ class _Notifier:
             wakeup.close()
 
     def _is_needed(self) -> bool:
-        """Return whether the thread must go on. If not, the next waiter starts another."""
+        """Return whether the thread must keep running. If not, forget the thread, so that the next waiter starts a new one."""
         with self._lock:
             if self._is_idle():
                 self._thread = None

@@ -17,18 +17,18 @@ from rota.stores.sqlite.inotify import watch_files
 _POLL_INTERVAL = 0.008
 """Seconds between polls without inotify. A poll takes no lock, and costs less than waking the thread for it."""
 _SLOW_POLL_INTERVAL = 0.016
-"""Seconds between polls while commits follow each other and bring this worker nothing."""
+"""Seconds between polls while commits arrive in quick succession and none of them has work for this worker."""
 _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
 _FAST_POLL_PERIOD = 0.05
-"""Seconds of fast polling after a write, because inotify reports it before it is committed."""
+"""Seconds of fast polling after a write, because inotify reports a write before the write is committed."""
 _FAST_POLL_INTERVAL = 0.001
 _FIRST_POLL_INTERVAL = 0.0005
 """Seconds between polls in the first millisecond after a write, in which a fast disk commits it."""
 _BACKOFF_DIVISOR = 8
 """After the fast polls, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
 _QUIET_INTERVAL = 0.005
-"""Seconds to the first poll after a commit. That poll only finds a transaction that wrote before the commit was seen."""
+"""Seconds from a commit to the next poll. That poll is only for a transaction that wrote before the commit was seen."""
 
 
 class Version(NamedTuple):
@@ -92,7 +92,11 @@ class DirectChannel:
         return result
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
-        """Sleep until a wake-up or a commit that matters. `on_notify` is empty, or has the claim to run after such a commit."""
+        """Sleep until a wake-up or a commit, and return whether a commit ended the sleep.
+
+        `on_notify` is empty, or has one claim query. With a claim query, a commit counts only if `_has_work` finds work. The
+        claim then runs if it may get a job, and `poll` returns its result.
+        """
         if not on_notify:
             self._timers = None
             return self._watch.wait(timeout, wakeup)

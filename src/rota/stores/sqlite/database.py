@@ -70,7 +70,7 @@ def open_memory(url: str = "memory://") -> SqlStore:
 
 
 _NO_RETURNING = {"insert_one": "insert_one_no_returning", "insert_item": "insert_item_no_returning"}
-"""The faster form of each insert of a single job."""
+"""Maps each query that inserts a single job to its faster variant, which has no `returning` clause."""
 
 
 class SqliteDatabase:
@@ -196,7 +196,7 @@ class SqliteDatabase:
         return self._engine.ready(auto_migrate)
 
     def _insert_one(self, job: NewJob, call: Call, current_time: Micros) -> list[Inserted]:
-        """Insert one job without encoding it as JSON. Only a skipped job needs a lookup."""
+        """Insert one job without encoding it as JSON. A second query is needed only if the insert skips the job."""
         self.open()
         query, params = call
         added = self._engine.write_one(_NO_RETURNING[query], params)
@@ -259,10 +259,10 @@ def _path(url: str) -> Path:
         parts = urlsplit(url)
     except ValueError as error:  # a bracket in the host part
         raise invalid from error
-    slashes = url.partition(":")[2].startswith("///")  # with fewer, the path would lose its first letter
-    if slashes and parts.fragment:
+    has_three_slashes = url.partition(":")[2].startswith("///")  # with fewer, the path would lose its first letter
+    if has_three_slashes and parts.fragment:
         raise ConfigError("the SQLite URL has a #, which starts a comment or fragment: remove it, or write %23 in a file name")
-    if not slashes or parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
+    if not has_three_slashes or parts.netloc or parts.query or parts.fragment or not parts.path.strip("/"):
         raise invalid
     if parts.path == "/:memory:":
         raise ConfigError("'sqlite:///:memory:' is not supported: for an in-memory store, write memory://")

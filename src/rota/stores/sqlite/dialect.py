@@ -25,8 +25,8 @@ _RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
 class SqliteDialect:
     """The `Dialect` of a SQLite file.
 
-    The queries select ids as expressions, such as `id || ''`, so that no converter that the caller has registered for a column
-    type applies to them.
+    The caller may have registered `sqlite3` converters for column types. To keep those converters from changing ids, the
+    queries select ids as expressions, such as `id || ''`.
     """
 
     system = "sqlite"
@@ -75,8 +75,8 @@ class SqliteDialect:
     def _checked_file_id(self, path: str) -> FileId | None:
         """Return the identity of the file at this path, if there is one.
 
-        Raises `StoreUnavailable` while any connection of this process has a deleted or renamed file open. The caller's
-        connection may be that one: SQLite does not reveal which connection has the file.
+        Raises `StoreUnavailable` while any connection of this process has a deleted or renamed file open. SQLite does not
+        reveal which connection has the stale file, so it may be the caller's connection.
         """
         names = [path, f"{path}-wal", f"{path}-shm"]
         current = [quiet_file_id(name) or file_id(name) for name in names]

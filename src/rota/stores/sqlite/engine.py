@@ -52,6 +52,7 @@ _FORK_TIMEOUT = 5.0
 _CONFLICT_WAIT = 1.0
 """Seconds to wait for other processes to release the write-ahead log of a replaced file."""
 _FILE_CHECK_INTERVAL = 0.05
+"""The minimum number of seconds between the checks for a deleted or replaced file that `version` makes."""
 _engines: dict[int, ref[FileEngine]] = {}
 """This process's engines. A dict can be copied atomically, which a `WeakSet` cannot."""
 
@@ -83,7 +84,7 @@ class FileEngine:
         self._fork_locks: dict[int, list[threading.Lock]] = {}
         """The locks that each forking thread holds, by thread id."""
         self._reset_locks: dict[int, threading.Lock] = {}
-        """A lock for each forked child, by process id, so that it cannot have been inherited while held."""
+        """The locks of `_reset_if_forked`, by process id. Each child makes its own, as an inherited lock could be held."""
         self._start()
         at_exit(self)
         key = id(self)
@@ -100,7 +101,7 @@ class FileEngine:
                 "was not writable: close that connection, or restart the process"
             )
             stuck.for_good = True
-            self._opened_read_only = True  # the next call reopens it, in case that connection is closed by then
+            self._opened_read_only = True  # the next call reopens the file, in case the other connection is closed by then
             return stuck
         return translate(error, self.path, self._timeout)
 
@@ -111,7 +112,7 @@ class FileEngine:
         taken = [lock for lock in (self._writing, self._reading) if lock.acquire(timeout=_FORK_TIMEOUT)]
         self._fork_locks[threading.get_ident()] = taken
         has_both_locks = len(taken) == 2
-        # Without a WAL, idle connections hold no locks.
+        # Only WAL mode needs the file closed: in other modes, idle connections hold no file locks.
         if has_both_locks and self._writer is not None and self._journal == "wal":
             self._close()
             self._paused = True
@@ -142,7 +143,10 @@ class FileEngine:
         self._pid = os.getpid()  # set last: it signals other threads that the reset is complete
 
     def _reset_if_forked(self) -> None:
-        """Reset in a forked child. Python's hooks miss a fork made in C, so connections may have been inherited."""
+        """Reset the locks and connections if this process is a forked child.
+
+        A fork made in C does not run `_before_fork`, so the child may have inherited open connections.
+        """
         if self._pid == os.getpid():
             return
         with self._reset_locks.setdefault(os.getpid(), threading.Lock()):
@@ -163,7 +167,7 @@ class FileEngine:
         if self._writer is None or (stale and self._writer_thread != threading.get_ident()):
             with self._writing, self._reading, self._errors:
                 if self._changed():
-                    self._close_stale(wait=True)
+                    self._close_stale(will_reopen=True)
                 elif self._became_writable():
                     self._close_read_only()
                 if self._writer is None:
@@ -177,7 +181,10 @@ class FileEngine:
         return None if files is None else files.changed()
 
     def _changed_lately(self) -> bool:
-        """Like `_changed`, but return false between checks, because one costs more than the rest of a poll for commits."""
+        """Return whether an open file was deleted or replaced, checking at most once per `_FILE_CHECK_INTERVAL`.
+
+        Calls in between return false. The check is throttled because it costs more than the rest of a poll for commits.
+        """
         if (now := monotonic()) < self._check_files_at:
             return False
         self._check_files_at = now + _FILE_CHECK_INTERVAL
@@ -193,16 +200,16 @@ class FileEngine:
             if engine._opened_read_only and engine.path == self.path:
                 engine.close_idle()
 
-    def _close_stale(self, wait: bool) -> None:
+    def _close_stale(self, will_reopen: bool) -> None:
         """Close the connections to files that were deleted or replaced. The caller holds both locks.
 
-        A caller that will reopen the file passes `wait`. The old write-ahead log then gets the full timeout to be saved, and a
-        warning is logged.
+        This first tries to save the commits in the old write-ahead log. If `will_reopen` is true, it keeps trying for the full
+        busy timeout instead of `_CONFLICT_WAIT`, and logs a warning.
         """
         files, writer, reader = self._files, self._writer, self._reader
         if files is None or writer is None or reader is None:
             return
-        deadline = monotonic() + (self._timeout if wait else _CONFLICT_WAIT)
+        deadline = monotonic() + (self._timeout if will_reopen else _CONFLICT_WAIT)
         with suppress(sqlite3.Error):  # the old files may be beyond saving
             while not files.save_wal(writer) and monotonic() < deadline:
                 time.sleep(0.01)
@@ -211,7 +218,7 @@ class FileEngine:
         self._replacements += 1
         self._must_exist = True
         files.close([writer, reader])
-        if wait:
+        if will_reopen:
             log.warning("the SQLite file %s was deleted or replaced while in use: reopening the database", changed)
 
     def exists(self) -> bool:
@@ -312,15 +319,16 @@ class FileEngine:
     def close_idle(self) -> None:
         """Close the connections unless they are in use. The last process to close a file checkpoints its WAL."""
         self._reset_if_forked()
-        free = [lock for lock in (self._writing, self._reading) if lock.acquire(blocking=False)]
-        if len(free) == 2:
+        taken = [lock for lock in (self._writing, self._reading) if lock.acquire(blocking=False)]
+        has_both_locks = len(taken) == 2
+        if has_both_locks:
             self._close()
-        for lock in free:
+        for lock in taken:
             lock.release()
 
     def _close(self) -> None:
         if self._changed():
-            self._close_stale(wait=False)
+            self._close_stale(will_reopen=False)
         for connection in (self._writer, self._reader):
             if connection is not None:
                 connection.close()
@@ -368,7 +376,10 @@ class FileEngine:
         }
 
     def _check_pairing(self) -> Mapping[str, FileId | None]:
-        """Return `wal_ids`, or raise if SQLite would open the file with the wrong write-ahead log, which corrupts it."""
+        """Return the identities of the write-ahead log and its index, once the database is safe to open.
+
+        Raises if, after `_CONFLICT_WAIT`, SQLite would still pair the database with the wrong log. That corrupts the database.
+        """
         deadline = monotonic() + _CONFLICT_WAIT
         while True:
             wal = wal_ids(self.path)
@@ -431,11 +442,13 @@ class FileEngine:
         ran: list[str] = []
         if not is_current(writer):
             ran = self._transaction(writer, migrate)
-        # For `check (state in …)` SQLite builds a temporary table for each row, a quarter of an insert's time. The checks still
-        # apply to all other connections, and to `memory://`, which runs the same queries.
+        # Skip the check constraints for speed. For `check (state in …)`, SQLite builds a temporary table for each row, which
+        # takes a quarter of an insert's time. The constraints still apply to all other connections, and to `memory://`, which
+        # runs the same queries.
         writer.execute("pragma ignore_check_constraints = on")
         if self._journal == "wal":
-            # `_retry_while_locked` waits for the write lock more fairly than SQLite, and nothing else waits in WAL mode.
+            # Turn off SQLite's busy handler. In WAL mode the writer waits only for the write lock, and `_retry_while_locked`
+            # waits for that lock more fairly.
             writer.execute("pragma busy_timeout = 0")
         return ran
 

@@ -68,7 +68,10 @@ class OpenFiles:
         return None
 
     def save_wal(self, writer: sqlite3.Connection) -> bool:
-        """Checkpoint a WAL that was separated from its database, so that its commits survive. Return false if it is busy."""
+        """Checkpoint a WAL that was separated from its database, so that its commits survive.
+
+        Returns false if the database was too busy for the checkpoint. Returns true otherwise, even if there is nothing to save.
+        """
         if self._wal not in self._ids:
             return True
         # Another process may have created an empty WAL by mistake. Give its `withdraw_wal` time to delete that file.
@@ -92,7 +95,8 @@ class OpenFiles:
                 if not self._in_place(self._wal):
                     self._remove_orphans()  # a write in progress elsewhere could still add the old WAL's frames to the index
                 # The last connection to close would checkpoint the old WAL and delete the new one. A read-only connection
-                # cannot do that, so open one and close it last. It opens the files only at its first read.
+                # cannot do that, so open a read-only connection and close it last. The pragma is needed because a connection
+                # opens the files only at its first read.
                 with suppress(sqlite3.Error):
                     last = stack.enter_context(closing(sqlite3.connect(f"{self._real.as_uri()}?mode=ro", uri=True)))
                     last.execute("pragma schema_version").fetchall()
@@ -108,8 +112,8 @@ class OpenFiles:
 
     def _displaced(self) -> bool:
         """Return whether an empty WAL has taken the place of a deleted one that has commits."""
-        replaced = not (self._moved() or self._in_place(self._wal))
-        return replaced and _size(self._wal) == 0 and _has_deleted_commits(_open_files(os.getpid()), self._wal)
+        only_wal_changed = not self._moved() and not self._in_place(self._wal)
+        return only_wal_changed and _size(self._wal) == 0 and _has_deleted_commits(_open_files(os.getpid()), self._wal)
 
     def _moved(self) -> bool:
         """Return whether the database was deleted, renamed or replaced."""
@@ -230,7 +234,10 @@ def open_under(file: FileId) -> str | None:
 
 
 def _lock_holders(files: Sequence[FileId | None]) -> list[set[int]]:
-    """Return the ids of the processes that lock each file. Only inodes are compared: stacked file systems rename devices."""
+    """Return the ids of the processes that lock each file.
+
+    Only inodes are compared, because a stacked file system may report another device number for the same file.
+    """
     holders: dict[int, set[int]] = {}
     with suppress(OSError, ValueError):
         if any(files):
