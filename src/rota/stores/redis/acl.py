@@ -1,6 +1,6 @@
 """Checks that the Redis user may run every command a worker needs.
 
-The check comes first because Redis does not roll back a script that is denied halfway.
+The check runs before a worker registers, because Redis does not roll back a script that is denied halfway.
 """
 
 from __future__ import annotations

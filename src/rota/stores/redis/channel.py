@@ -161,7 +161,9 @@ class RedisChannel:
         return self._with_delivered(request.worker, finish_result(request.ends, reply))
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
-        """Wait for a notification, a reply or `bell`. Return whether a broadcast arrived, or a job for a claiming worker.
+        """Wait for a notification, a reply or `bell`.
+
+        Returns true if a broadcast has arrived. If `when_rung` is given, also returns true if a job has been delivered.
 
         `when_rung` is the claim to send after a broadcast. While the worker waits with such a claim, it offers to run the next
         job.
@@ -271,7 +273,10 @@ class RedisChannel:
         return kind
 
     def _with_delivered(self, worker: str, result: FinishResult) -> FinishResult:
-        """Add the jobs delivered to this worker id. Jobs for an earlier id are dropped: their lease has expired."""
+        """Return `result` with the jobs that were delivered to `worker` added.
+
+        Jobs that were delivered to an earlier worker id are dropped, because the lease of that id has expired.
+        """
         if not self._delivered:
             return result
         own = [(job, permits) for owner, job, permits in self._delivered if owner == worker]
@@ -295,7 +300,7 @@ def finish_arguments(
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     successes, other_ends = records.encode_completions(ends)
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
-        # The request claims nothing, so only this form can make or keep an offer.
+        # This request claims nothing. Only such a request can make or keep an offer.
         queues: Sequence[str] = ()
         limit, skip_paused = 0, False
         max_bytes = handover = skip_tasks = None

@@ -18,7 +18,7 @@ from rota.stores.redis.url import Address, Node, show_node
 _SLOTS = 16_384
 _MAX_SUGGESTIONS = 5
 _MAX_SUFFIX = 1_000
-"""The number at which `Cluster.facts` stops trying suffixes for the prefix. A primary with very few slots may get none."""
+"""The number at which `Cluster.facts` stops trying suffixes for the prefix. A primary with few slots may get no prefix."""
 
 
 class SlotRange(Struct, frozen=True):
@@ -60,8 +60,8 @@ class Cluster:
         try:
             return self._find_owner(known, open_node)
         except _Unrecognized as changed:
-            # Most known nodes were removed or replaced. Start again from the report that shares the most ids with them. If no
-            # report shares any, the cluster was rebuilt, and only the report of a seed is trusted.
+            # Most known nodes were removed or replaced. Start again from the report that has the most known node ids. If no
+            # report has a known id, the cluster was rebuilt, and only the report of a seed is trusted.
             closest = max(changed.reports, key=lambda report: self._closeness(report, known))
             shared_ids, is_seed = self._closeness(closest, known)
             if not shared_ids and not is_seed:
@@ -90,8 +90,8 @@ class Cluster:
             if node in errors:
                 continue
             try:
-                with ExitStack() as unless_owner:
-                    connection = unless_owner.enter_context(closing(open_node(node)))
+                with ExitStack() as cleanup:
+                    connection = cleanup.enter_context(closing(open_node(node)))
                     ranges = self._ranges(connection)
                     members = _members(node, ranges)
                     if expected and 2 * len(members.ids & expected) <= len(expected):
@@ -103,7 +103,7 @@ class Cluster:
                     self._known = members
                     if redirect is None or served is None:
                         # This node is the owner, so its connection stays open.
-                        unless_owner.pop_all()
+                        cleanup.pop_all()
                         return connection
                 # The node has redirected to the owner. The other known nodes would name the same owner, so they are dropped.
                 # The seeds are kept, because a seed may be the owner under a better address.

@@ -165,8 +165,8 @@ class Connection:
             reply = self._read()
         except redis.ResponseError:  # a refusal, for example by an ACL, also shows that the connection works
             reply = None
-        # A list of three is a published message, or the notice that a cluster node has ended a subscription because its slot
-        # moved.
+        # A list of three values is not the reply to the ping. It is a published message, or the notice that a cluster node has
+        # ended a subscription because the slot moved.
         if isinstance(reply, list) and len(reply) == 3:
             self._messages.append(reply)
         else:

@@ -238,7 +238,7 @@ def redact(error: Exception) -> None:
     """Remove passwords from a driver's error in place, since a traceback prints that error as the cause of Rota's error.
 
     A server that does not know AUTH repeats the command's arguments in its error. Some versions of the driver list a Sentinel's
-    settings in theirs.
+    settings in their errors.
     """
     if _ECHOED_ARGUMENTS in str(error) or _CLIENT_REPR.search(str(error)):
         error.args = (_redacted(error),)

@@ -11,7 +11,10 @@ from rota.stores.redis.client import Client
 VERSION = 8
 """The layout version that this release supports. Versions 2 to 8 only add to version 1, so a store needs no migration."""
 NEEDS = 1
-"""The minimum version that a process must support to use a new store. The use of a gated feature raises it."""
+"""The minimum version that a process must support to use a new store.
+
+The version that a store requires increases when a gated feature is used.
+"""
 _NAME = "0001_layout"
 
 _versions = msgpack.Decoder(tuple[int | None, int | None]).decode

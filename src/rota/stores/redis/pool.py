@@ -49,7 +49,7 @@ class Connections:
     def __init__(self, address: Address, timeouts: Timeouts, max_size: int, cluster: Cluster | None = None) -> None:
         self.cluster = cluster
         self._address = address
-        self._waits = timeouts
+        self._timeouts = timeouts
         self._max_size = max_size
         self._name: str | None = "rota"
         """The name in `CLIENT LIST`; `None` once the server has refused `CLIENT SETNAME`."""
@@ -62,7 +62,7 @@ class Connections:
         at_exit(self)
 
     def clone(self) -> Connections:
-        return Connections(self._address, self._waits, self._max_size, self.cluster)
+        return Connections(self._address, self._timeouts, self._max_size, self.cluster)
 
     def borrow(self) -> PooledConnection:
         """Borrow a connection for one exchange: `with connections.borrow() as connection`. Translates driver errors."""
@@ -75,8 +75,8 @@ class Connections:
         pooled connection may still lead to the former primary.
 
         On a cluster, the exchange is repeated while the store's slot moves, up to the reply timeout. An `ASK` redirect is never
-        followed. A script declares only the base key, so the target node would run it on the part of the store that has
-        arrived.
+        followed, because a script declares only the base key. The target node would run the script although only some of the
+        store's keys have arrived there.
         """
         deadline = None
         delay = _MIN_REDIRECT_DELAY
@@ -91,7 +91,7 @@ class Connections:
                     continue
                 if self.cluster is None or error_code(error.__cause__) not in _REDIRECTS:
                     raise
-                deadline = deadline or monotonic() + self._waits.reply
+                deadline = deadline or monotonic() + self._timeouts.reply
                 if monotonic() + delay > deadline:
                     raise
             time.sleep(delay)
@@ -154,7 +154,7 @@ class Connections:
             self._pool.discard()
 
     def _open(self, node: Node | None) -> Connection:
-        """Connect to this node, or without one to the Unix socket.
+        """Connect to this node, or to the Unix socket if `node` is `None`.
 
         A node that a cluster has announced may show the certificate of a host in the URL instead of its own.
         """
@@ -180,18 +180,18 @@ class Connections:
         """Connect and set the client name. If the server refuses the name, connect without it, now and in future."""
         name = self._name
         try:
-            return Connection(self._build(node, name, certified_as), self._waits.reply, self.location)
+            return Connection(self._build(node, name, certified_as), self._timeouts.reply, self.location)
         except redis.ResponseError as error:
             if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
                 raise
         # ACLs, proxies and hosted servers word their refusal of `CLIENT SETNAME` differently, so any error may be one. An error
         # with another cause is raised again by this second try.
-        connection = Connection(self._build(node, None, certified_as), self._waits.reply, self.location)
+        connection = Connection(self._build(node, None, certified_as), self._timeouts.reply, self.location)
         self._name = None
         return connection
 
     def _build(self, node: Node | None, name: str | None, certified_as: str | None) -> AbstractConnection:
-        address, timeouts = self._address, self._waits
+        address, timeouts = self._address, self._timeouts
         settings: dict[str, Any] = {
             "db": address.db,
             "username": address.username,
@@ -218,7 +218,7 @@ class Connections:
 
     def _primary(self) -> Node:
         """Ask the Sentinels for the address of the current primary."""
-        address, timeouts = self._address, self._waits
+        address, timeouts = self._address, self._timeouts
         assert address.sentinel is not None
         settings = {
             "username": address.sentinel.username,

@@ -19,10 +19,10 @@ _links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, s
 
 
 class RedisPreviews:
-    """Reads previews.
+    """Reads jobs and links with their large values truncated.
 
-    A job's value that is cut still has more than `length` characters. A link's value that is cut still has more than
-    `PREVIEW_LENGTH`.
+    A truncated value of a job still has more than `length` characters. A truncated value of a link still has more than
+    `PREVIEW_LENGTH` characters.
     """
 
     def __init__(self, client: Client, length: int = PREVIEW_LENGTH) -> None:

@@ -42,7 +42,10 @@ from rota.stores.shared.unread import Undelivered
 
 
 class Fields(Struct, array_like=True, frozen=True, gc=False):
-    """A stored job, with the field order of `jobs/prelude/base.lua`. `True` in a text field means stored out of line."""
+    """A stored job, with the field order of `jobs/prelude/base.lua`, which also explains the fields.
+
+    `True` in a text field means that the text is stored *out of line*: in a separate hash, because it is long.
+    """
 
     task: str
     queue: str
@@ -117,7 +120,7 @@ class _Registered(NamedTuple):
 
     id: str
     row: list[Any]
-    """The values of `_Worker`, and any that a later release has appended."""
+    """The values that `_Worker` lists, followed by any values that a later release has appended."""
     lease_until: Micros
     asleep: bool
     limits: list[tuple[str, str]] | None
@@ -126,7 +129,7 @@ class _Registered(NamedTuple):
     task_versions: dict[str, int] | None
     fault: str | None
     retentions: str
-    """As JSON."""
+    """The retention settings of the worker, as JSON."""
     requests: tuple[bool, str | None, bool]
     """[takes requests, request, quiet]"""
     queue_slots: dict[str, int] | None
@@ -196,7 +199,7 @@ _id_groups = itemgetter(slice(8), slice(8, 12), slice(12, 16), slice(16, 20), sl
 
 
 def known(values: Sequence[object], kind: Any) -> Any:
-    """Convert a stored array to this tuple type, without the values that a later release has appended."""
+    """Convert a stored array to the tuple type `kind`. Ignores the values that a later release has appended."""
     return convert(values[: len(get_args(kind))], kind)
 
 
@@ -252,13 +255,13 @@ def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]]
         group = groups.get(common)
         if group is None:
             group = groups[common] = ([], [], [])
-        first = plain_header(job)
+        header = plain_header(job)
         group_ids, lengths, headers = group
         group_ids.append(compact_id(job.id))
-        lengths.append(len(first))
-        headers.append(first)
-    heads = b"".join([head for _, _, heads in groups.values() for head in heads])
-    return heads, [], [(*common, ids, lengths) for common, (ids, lengths, _) in groups.items()]
+        lengths.append(len(header))
+        headers.append(header)
+    all_headers = b"".join([header for _, _, headers in groups.values() for header in headers])
+    return all_headers, [], [(*common, ids, lengths) for common, (ids, lengths, _) in groups.items()]
 
 
 def encode_job(job: NewJob) -> tuple[object, ...]:
@@ -277,8 +280,8 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
     """Encode completions for `finish_and_claim.lua`, and return the simple successes and the other completions.
 
-    A simple success keeps its job and has no reason and no charges. These successes are sent as four columns: ids, claims,
-    durations and results. Every other completion is encoded individually.
+    A success is *simple* if its job stays stored and it has no reason and no charges. Simple successes are sent as four
+    columns: ids, claims, durations and results. Every other completion is encoded individually.
     """
     ids, claims, durations = [], [], []
     results: dict[int, str] = {}  # by position, which Lua counts from one
@@ -358,7 +361,7 @@ def exact_digits(timestamp: Micros | None) -> str | None:
 
 
 def storable(text: str) -> str:
-    """Escape lone surrogates, one of which would make the whole batch fail to encode."""
+    """Escape the lone surrogates in a text. A single lone surrogate would make the whole batch fail to encode."""
     return text if text.isascii() else text.encode("utf-8", "backslashreplace").decode()
 
 
@@ -379,7 +382,7 @@ def _error_fields(failure: Failure) -> tuple[str | None, ...]:
 
 
 def _failure_fields(failure: Failure, cause: str | None) -> tuple[str | None, ...]:
-    """Return the values of a completion from its reason to its cause."""
+    """Return the [reason, result, type, message, trace, keeps start, listens, continuation, cause] of a failed attempt."""
     keeps_start = listens = continuation = None
     return (*_error_fields(failure), keeps_start, listens, continuation, cause)
 
@@ -393,7 +396,7 @@ def pubsub_message(reply: object) -> tuple[bytes, bytes, object]:
 
 def delivered_job(message: bytes) -> tuple[Claimed, Permits]:
     """Decode a job that was claimed for a worker on insert and delivered by notification, and the permits that it took."""
-    # A job with permits comes as [reply, permits]. A reply by itself has at least three values.
+    # A job with permits comes as the pair [reply, permits]. A reply alone has at least three values, so it is never a pair.
     if message.startswith(_PAIR):
         reply, permits = _with_permits(message)
         return claimed(reply), permits
@@ -401,7 +404,10 @@ def delivered_job(message: bytes) -> tuple[Claimed, Permits]:
 
 
 def claimed(reply: JobReply) -> Claimed:
-    """Decode a newly claimed job. Scripts return a plain job as it was before the claim."""
+    """Decode a newly claimed job.
+
+    Scripts return the fields of a plain job as they were before the claim, so this function adds one to its claim number.
+    """
     job = reply.fields
     args, context = job.args, job.context
     if reply.texts is not None:
@@ -482,7 +488,7 @@ def _text(value: str | bool | None, field: str, texts: Texts) -> str | None:
 
 
 def attempts(packed: Sequence[bytes], causes: str | bytes | None) -> list[AttemptRow]:
-    """Decode a job's stored attempts, given its `CAUSES`."""
+    """Decode a job's stored attempts. `causes` is the JSON object that has the cause of each attempt, by claim number."""
     return attempt_rows([_attempt(each) for each in packed], causes)
 
 

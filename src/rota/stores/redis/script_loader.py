@@ -75,10 +75,10 @@ _assembled: dict[str, Script] = {}
 @cache
 def script(name: str) -> Script:
     """Assemble the script in the file of this name."""
-    own = script_files()[name].read_text("utf-8")
-    guards = _guards(name, own)
+    source = script_files()[name].read_text("utf-8")
+    guards = _guards(name, source)
     parts = _blocks()[:2]  # every script begins with the opening comment and the block that reads its input
-    for stage in _STAGE.split(own):
+    for stage in _STAGE.split(source):
         parts += [block for block in _prelude_for(stage, guards) if block not in parts]
         parts.append(stage)
     text = _inline_constants("\n\n".join(parts)).encode()

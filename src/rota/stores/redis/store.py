@@ -88,11 +88,15 @@ def open_redis(
     `redis+sentinel://host:26379,host:26379/service/0` (or `rediss+sentinel://`) finds the primary through Sentinels.
     `redis+cluster://host:7000,host:7000` (or `rediss+cluster://`) follows the store through a cluster, given any of its nodes.
 
-    Every key starts with `prefix` in braces. It can also be set in the URL and defaults to "rota". With `migrate=False`, an
-    uninitialized store is an error. `max_size` limits the pooled connections; clones and worker channels open their own.
-    `connect_timeout` and `reply_timeout` are the seconds to wait for a connection and for a reply; `timeout` is the latter's
-    earlier name. `password` is a function that returns the current password; it is called for each new connection, and
-    overrides the URL's.
+    Every key starts with `prefix` in braces. The prefix can also be set in the URL, and defaults to "rota". With
+    `migrate=False`, an uninitialized store is an error.
+
+    `max_size` limits the pooled connections. Clones of the store and worker channels open their own connections.
+    `connect_timeout` and `reply_timeout` are the seconds to wait for a connection and for a reply. `timeout` is the earlier
+    name of `reply_timeout`.
+
+    `password` is a function that returns the current password. It is called for each new connection, and overrides the password
+    in the URL.
     """
     check_password(password)
     flag("migrate", migrate)

@@ -142,8 +142,9 @@ def _query(text: str) -> dict[str, str]:
     query: dict[str, str] = {}
     for part in filter(None, text.split("&")):
         name, _, value = part.partition("=")
-        # After an unescaped ? or &, the rest of a password looks like an unknown parameter. An "@" in the query or an earlier
-        # `sentinel_password` suggests that case, so raise the error that does not quote the name.
+        # If a password has an unescaped ? or &, the rest of the password looks like an unknown parameter. An "@" in the query
+        # or an earlier `sentinel_password` suggests that case. The name may then be secret, so raise the error that does not
+        # quote it.
         if name not in (*_PARAMETERS, *_TLS, *_KEYWORDS, "password") and ("@" in text or "sentinel_password" in query):
             _raise_malformed()
         if name in _KEYWORDS:
@@ -172,11 +173,11 @@ def _tls(name: str, value: str) -> str | bool:
     return value
 
 
-def _host(text: str, port: int) -> Node:
+def _host(text: str, default_port: int) -> Node:
     found = re.fullmatch(r"(?P<host>\[[^\]@]+\]|[^:\[\]@]*)(?::(?P<port>[0-9]+))?", text)
     if found is None:
         _raise_malformed()
-    number = int(found["port"] or port)
+    number = int(found["port"] or default_port)
     if not 1 <= number <= _MAX_PORT:
         _raise_malformed()
     return unquote(found["host"].strip("[]")) or "localhost", number

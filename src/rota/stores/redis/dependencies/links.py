@@ -34,7 +34,7 @@ _kept = msgpack.Decoder(list[tuple[str, tuple[str, State, str | None, str | None
 def links(
     client: Client, job: str, limit: int, name: str | None, after: tuple[str, int] | None, read: ReadLinks | None = None
 ) -> list[Link]:
-    """`ExtendedStore.links`. `read` replaces `read_links`."""
+    """Implement `ExtendedStore.links`. If `read` is given, it is called in place of `read_links`."""
     read = read or read_links
     if limit == 1 and after is not None:
         after_name, after_n = after
@@ -49,7 +49,7 @@ def links(
 
 
 def steps(client: Client, job: str, read: ReadLinks | None = None) -> list[Link]:
-    """`ExtendedStore.steps`. `read` replaces `read_links`."""
+    """Implement `ExtendedStore.steps`. If `read` is given, it is called in place of `read_links`."""
     read = read or read_links
     [counters] = read_counters(client, [job])
     return list(read(client, job, [(name, 0) for name in _step_names(counters)]))
@@ -102,7 +102,7 @@ def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
 
 
 def kept_outcomes(client: Client, parents: Sequence[str]) -> tuple[KeptOutcome, ...]:
-    """Return the kept outcomes of those of these jobs that have one, in order."""
+    """Return the kept outcome of each parent, in order. A parent without a kept outcome is left out."""
     return tuple(
         KeptOutcome(canonical_id(id), *outcome)
         for batch in batched(map(compact_id, parents), _KEPT_PER_SCRIPT)

@@ -32,19 +32,19 @@ _URGENT = frozenset(
     {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
     | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE}
 )
-"""The series that an operator's commands, pruning and running jobs write, even at the server's memory limit."""
+"""The series that are written even at the server's memory limit, by operators' commands, pruning and running jobs."""
 
 
 class RedisHistory(RedisFeature):
     def read_history(self, ranges: Sequence[HistoryRange], now: Micros | None = None) -> tuple[Micros, list[HistoryRow]]:
         reply = self._ready().run("read_history", _history_ranges(ranges), now=now)
-        present, found = msgpack.decode(reply, type=tuple[int, list[list[str]]])
+        server_time, found = msgpack.decode(reply, type=tuple[int, list[list[str]]])
         rows = []
         for wanted, members in zip(ranges, found, strict=True):
             for member in members:
                 position, _, data = member.partition(":")
                 rows.append(HistoryRow(wanted.series, int(position), data))
-        return present if now is None else now, rows
+        return server_time if now is None else now, rows
 
     def put_history(self, row: HistoryRow) -> int:
         return msgpack.decode(self._ready().run("put_history", _history_rows([row]), row.series in _URGENT), type=int)

@@ -10,10 +10,10 @@
 -- Returns the ids of stale completions, whether the caller must run `promote`, and the claimed jobs. After a handover, the
 -- reply also has the partition of each claimed job.
 --
--- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then also says whether the claim needs
--- `admit`, and has the time until a partition has capacity. `skip_tasks` lists, by queue, the tasks whose jobs must not be
--- claimed. If the script stops before it has stepped over all such jobs, it returns 0 as that time, so that the worker claims
--- again.
+-- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. With it, the reply has two more values: whether the
+-- claim needs `admit`, and the time until a partition has capacity.
+-- `skip_tasks` lists, by queue, the tasks whose jobs must not be claimed. If the script stops before it has stepped over all
+-- such jobs, it returns 0 as the time until capacity, which makes the worker claim again.
 --
 -- `offer` is [queues, skip_paused, limited, deliverable] to make an offer (see `make_offer`), true to keep the current offer,
 -- and false to withdraw it.

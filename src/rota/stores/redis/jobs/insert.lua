@@ -86,8 +86,9 @@ local NEW_REQUEST = 21
 local requests, changed = {}, {} -- by request key, in the form of `Lasting.request`: all requests, and those to store
 
 -- Like `add_one`, for a job that belongs to a request. A request may span several scripts of one transaction. If the request
--- repeats an earlier request, nothing is added. The result is then the id of the earlier request's job at this position, or of
--- its last job if it had fewer. The result is false if that id is the new job's own.
+-- repeats an earlier request, nothing is added, and this returns the id of the earlier request's job at the same position. If
+-- the earlier request had fewer jobs, this returns the id of its last job. Whenever the id would be the new job's own, this
+-- returns false instead.
 local function add_call(new)
   local key, digest, first, position, span = unpack(new[NEW_REQUEST])
   if not requests[key] then

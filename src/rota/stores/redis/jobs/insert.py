@@ -59,7 +59,8 @@ def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
 def _insert_item(client: Client, job: NewJob, now: Micros | None) -> bool:
     """Add an item of a batch by its own script.
 
-    Return false, and add nothing, if the job is no item, has options that a plain job lacks, is already due, or has a taken id.
+    Return false, and add nothing, if the job is not an item, has options that a plain job lacks, is already due, or has an id
+    that is taken.
     """
     if (group := records.plain_item_group(job)) is None:
         return False
@@ -82,7 +83,8 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
             links += sum(len(job.after) for job in chunk)
             ids.append([job.id for job in chunk])
             heads, single, groups = records.encode_jobs(chunk)
-            # A stored id may be a harmless repeat of the same job. A dry run tells that from a collision.
+            # An id that is already stored may be a harmless repeat of the same job, or a collision with another job. A dry run
+            # raises for a collision.
             if _any_taken(client, ids[-1]):
                 dry_run = True
                 _check(client.run("insert", single, groups, dry_run, now=now, packed=heads))

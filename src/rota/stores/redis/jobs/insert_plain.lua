@@ -73,9 +73,10 @@ local function deliver()
   end
 
   -- Return whether the channel has a subscriber on this node. A message also reaches subscribers on other nodes, such as a
-  -- demoted primary, but PUBLISH does not count them. The script would take the delivery for failed and leave the job queued,
-  -- while such a worker ran it. Outside a cluster, the Redis user need not have the permission for this check, and a refused
-  -- check passes.
+  -- demoted primary, but PUBLISH does not count them. Without this check, the script would conclude that the delivery had
+  -- failed and leave the job queued, while a worker on another node ran the job.
+  -- Outside a cluster, the Redis user need not have the permission for this check. If the check is refused there, the result is
+  -- true.
   local function listens_here(channel)
     local subscribers = redis.pcall('PUBSUB', on_cluster and 'SHARDNUMSUB' or 'NUMSUB', channel)[2]
     if subscribers then return subscribers > 0 end

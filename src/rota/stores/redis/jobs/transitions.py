@@ -55,7 +55,8 @@ def set_arguments(client: Client, id: str, expected: str, args: str) -> bool:
 def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros | None) -> dict[State, int]:
     """The part of `Store.prune` that deletes jobs.
 
-    A busy server takes turns between its clients, so a script must delete as many jobs as a worker's script can finish.
+    A busy server takes turns between its clients. To keep up with a worker, one script must therefore delete as many jobs as
+    the worker's script can finish.
     """
     deleted = dict.fromkeys(ages, 0)
     left = limit
@@ -72,7 +73,10 @@ def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros 
 
 
 def _oldest_first(client: Client, ids: Sequence[str]) -> list[str]:
-    """Sort jobs by the store's clock at their insert. Their ids follow the clocks of the hosts that enqueued them."""
+    """Sort jobs by the time of their insert, on the store's clock.
+
+    The order of the ids would not do, because ids follow the clocks of the hosts that enqueued the jobs.
+    """
     unique = list(set(ids))
     if len(unique) == 1:
         return unique

@@ -57,13 +57,14 @@ class RedisKeys(RedisFeature):
         client = self._ready()
         for batch in batched(keys):
             entries = [_encode_key(key) for key in batch]
-            # The script returns false unless the store has this lock. `check_held` then raises, unless the lock is back.
+            # The script returns false if the store does not have this transfer lock. `check_held` then reads the lock again and
+            # raises. If the store has regained the lock in between, `check_held` does not raise and the script is repeated.
             while not msgpack.decode(client.run("load_keys", seal, entries), type=bool):
                 transfer_lock.check_held(current_lock(client), seal)
 
 
 def held(client: Client, names: Sequence[KeyName], now: Micros | None) -> set[KeyName]:
-    """Return those of these keys that are stored and have not expired."""
+    """Return the names, among `names`, of the keys that are stored and have not expired."""
     at, members = _found(client.run("find_keys", names, now=now))
     return {key.name for key in map(_key, members) if key.holds_at(at)}
 

@@ -26,8 +26,9 @@ if Limits.changed_overrides(overrides) then return done(pack(false)) end
 
 fetch(ids)
 
--- A rate requeues its held jobs only LEAD before their start time. With turns or costs, other jobs must not reserve those start
--- times first, so this claim then reserves only LEAD ahead in a partition that holds jobs.
+-- A rate limit requeues its held jobs only LEAD before their start time. If fairness keys take turns or jobs have costs, other
+-- jobs must not reserve those start times first. The claim then *yields* to the held jobs: in a partition that holds jobs, it
+-- reserves start times only up to LEAD ahead.
 local yields_to_held = by_key or next(costs) ~= nil
 if yields_to_held and starts > 0 then
   for _, id in ipairs(ids) do
@@ -105,7 +106,8 @@ for number, id in ipairs(ids) do
   end
 end
 
--- Return the first full partition, or else nil and whether some partition has no permit to spare for prefetching.
+-- Return the first full partition. If no partition is full, return nil and a second value: whether any partition has no permit
+-- to spare for prefetching.
 local function first_full(needed)
   local no_prefetch = false
   for _, status in ipairs(needed) do

@@ -22,9 +22,10 @@ local max_bytes, skip_paused, skip, by_key, by_queue, exact = unpack(input, 12, 
 if max_bytes <= 0 then max_bytes = math.huge end
 if skip_paused then queues = unpaused(queues) end
 
-local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000 -- per pass; per partition and queue; per call
+-- The most partitions in one pass, the most jobs requeued per partition and queue, and the most jobs requeued per call.
+local MAX_PARTITIONS, MAX_PER_QUEUE, MAX_REQUEUED = 100, 200, 1000
 -- A sweep removes the ids of deleted jobs from the first SWEEP_STEP entries of the waitlists.
-local MAX_SWEEPS, SWEEP_STEP = 10, 500 -- for the ids of deleted jobs in a waitlist
+local MAX_SWEEPS, SWEEP_STEP = 10, 500
 
 local factors, requested = {}, {}
 for _, boost in ipairs(boosts) do
@@ -167,7 +168,8 @@ local function recheck(partition)
   if size and not size[CONCURRENCY] then
     local reserves = starts > 0
     local most = math.max(1, reserves and starts or slots)
-    -- Keys that take turns get one job at a time if it has a cost, because a cheaper one could otherwise take its turn.
+    -- If fairness keys take turns and jobs have costs, requeue one job at a time. Otherwise a cheaper job could take the turn
+    -- of a costlier job.
     if by_key and size[HAS_COSTS] then most = 1 end
     local horizon = reserves and now + HORIZON or now
     free_starts = math.min(Limits.starts_until(size, status, horizon), most)
@@ -176,10 +178,11 @@ local function recheck(partition)
     elseif reserves then
       available = available - LEAD
     end
-    -- Clearing `wanted` loses nothing: if the job that wanted the units still waits, `admit.lua` holds it and sets it again.
+    -- `wanted` is the number of units that a held job waits for. Clearing it loses nothing: if that job still waits,
+    -- `admit.lua` holds the job and sets `wanted` again.
     if free_starts > 0 and status.wanted then Partitions.set_or_delete(partition, 'wanted', nil) end
   end
-  local quota, tasks -- how many jobs of each group to requeue, and of which tasks if not of all
+  local quota, tasks -- how many jobs of each group to requeue, and the set of tasks to requeue (nil for all tasks)
   if not size then
     quota = MAX_PER_QUEUE
     tasks = Limits.tasks_of(worker)

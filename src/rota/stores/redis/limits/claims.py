@@ -1,9 +1,12 @@
 """Claims jobs under rate and concurrency limits in Redis.
 
-A claim takes a few steps of two scripts each. `candidates.lua` requeues held jobs that may be able to start and returns the
-first queued jobs, whose partitions are computed here. `admit.lua` applies `rota.rules.limits.admission` and claims atomically,
-skipping jobs that have changed state since. Running counts are exact, because every script that ends an attempt releases its
-permits.
+A claim takes a few steps. Each step has three parts:
+
+1. `candidates.lua` requeues the held jobs that may be able to start. It returns the first queued jobs, the *candidates*.
+2. This module computes the partitions that each candidate needs.
+3. `admit.lua` applies `rota.rules.limits.admission` and claims atomically. It skips candidates that are no longer queued.
+
+The counts of running jobs are exact, because every script that ends an attempt releases the attempt's permits.
 
 A requeued job stays marked with the partition that held it. If the job is then not admitted to that partition, the partition is
 rechecked, since other jobs may be held behind it.
@@ -52,7 +55,7 @@ class Candidates(Struct, array_like=True, frozen=True):
     other_queues: bool
     """Whether jobs were requeued in queues other than the requested ones."""
     next_in: Micros | None
-    """0 if partitions are still due for a recheck; else, if there are no candidates, the time until one has capacity."""
+    """0 if partitions are still due for a recheck. Otherwise the time until a partition has capacity, if `jobs` is empty."""
     due: bool
     """Whether the due partitions must be rechecked before candidates are returned."""
     jobs: list[Found]
@@ -71,7 +74,10 @@ class Admission(Struct, array_like=True, frozen=True):
     still_queued: int
     """The number of candidates that were still queued."""
     diverted: list[tuple[str, str]]
-    """[name, key] of each partition that requeued a job which was then not admitted to it, and that holds more jobs."""
+    """The [name, key] of each partition that must be rechecked.
+
+    Such a partition requeued a job, the job was then not admitted to the partition, and the partition holds more jobs.
+    """
     next_in: Micros | None
     """The time until a partition has capacity; 0 if one needs a recheck now."""
     starts: list[Micros | bool]
@@ -136,7 +142,7 @@ class Admitter:
             if not needs_another_step:
                 break
             if claims.starts is not None:
-                break  # after a reservation, another step would make those jobs late
+                break  # another step would make the jobs miss the start times that they have reserved
         return claims.result(request)
 
     def reserve_starts(
@@ -149,11 +155,11 @@ class Admitter:
             reply = self._client.run(
                 "reserve_starts", needs, snapshot.encoded, snapshot.overrides, RETRY_HORIZON, _by_number(jobs, costs), now=now
             )
-            present, times, reserved_at, key_sizes = _reserved(reply)
-            if present is None:
+            changed_overrides, times, reserved_at, key_sizes = _reserved(reply)
+            if changed_overrides is None:
                 starts = {id: at for id, at in zip(jobs, times, strict=True) if at is not False}
                 return _reservation(starts, reserved_at, snapshot.sizes, key_sizes)
-            self._overrides = pairs_to_dict(present)
+            self._overrides = pairs_to_dict(changed_overrides)
 
     def adjust_costs(
         self, units: Mapping[Partition, int], paid_at: Micros, limits: Limits, now: Micros | None
@@ -163,10 +169,10 @@ class Admitter:
         while True:
             snapshot = self._snapshot(limits)
             reply = self._client.run("adjust_costs", changes, snapshot.encoded, snapshot.overrides, paid_at, now=now)
-            present, granted = _adjusted(reply)
-            if present is None:
+            changed_overrides, granted = _adjusted(reply)
+            if changed_overrides is None:
                 return dict(zip(units, granted, strict=True))
-            self._overrides = pairs_to_dict(present)
+            self._overrides = pairs_to_dict(changed_overrides)
 
     def _snapshot(self, limits: Limits) -> LimitSnapshot:
         overrides = self._overrides
@@ -241,7 +247,8 @@ class Admitter:
             request.skip_tasks or None,
             _by_key(request),
             bool(request.rotation and request.rotation.weights),
-            claims.unfinished < MAX_STEPS // 2,  # after that, jobs start out of turn rather than wait for a long search
+            # `exact`: once half of the steps have only stepped over skipped jobs, jobs start out of turn to end the search.
+            claims.unfinished < MAX_STEPS // 2,
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
@@ -252,7 +259,8 @@ class Admitter:
 
         Returns `False` if an override has changed, and `None` if the worker is not registered.
         """
-        # Jobs that need the same partitions are of one kind, which is sent once. Kind 0 needs none.
+        # Jobs that need the same partitions are of one *kind*, and the partitions of a kind are sent only once. Kind 0 needs no
+        # partition.
         distinct = dict.fromkeys(needed for needed in needs.partitions.values() if needed)
         kind_numbers = {needed: number for number, needed in enumerate(distinct, 1)}
         kinds = [kind_numbers.get(needed, 0) for needed in needs.partitions.values()]
@@ -295,11 +303,13 @@ class _ClaimProgress:
     other_queues: bool = False
     """Whether jobs of other queues were requeued."""
     boosts: dict[Partition, int] = field(default_factory=dict)
-    """Partitions that should requeue more jobs than they have capacity for, with the factor."""
+    """For each partition that should requeue more jobs than it has capacity for, the factor to apply to its capacity."""
     more: bool = True
     """Whether more jobs may be waiting. It stays true unless the claim ends through `stop`."""
     next_in: Micros | None = None
+    """The time until a partition has capacity, or 0 if a partition needs a recheck now."""
     starts: Reserved | None = None
+    """The start times that the claim has reserved."""
 
     @property
     def may_recheck(self) -> bool:

@@ -30,7 +30,7 @@ else:
     explained_waits = LazyModule("rota.rules.explain.waits")
 
 _MAX_EXAMINED = 10 * MAX_PER_SCRIPT
-"""How many scheduled jobs with a due time `signal_waits` examines, and how many without. A higher `limit` raises this."""
+"""`signal_waits` examines this many scheduled jobs with a due time, and as many without, or `limit` of each if that is more."""
 _delivery = msgpack.Decoder(tuple[Posted, str | None]).decode
 _first_links = msgpack.Decoder(list[tuple[str, int, State, str | None, Micros | None]]).decode
 _posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
@@ -47,7 +47,10 @@ class RedisMessages(RedisFeature):
         return _signal(self._ready(), job, name, value, now, keep=True)
 
     def signal_waits(self, limit: int) -> list[SignalWait]:
-        """The index of listeners lacks the waits that release 0.5.0 began, so this also examines the first scheduled jobs."""
+        """Return the waits for a signal, oldest first.
+
+        Release 0.5.0 does not add its waits to the index of listeners, so this also examines the first scheduled jobs.
+        """
         client = self._ready()
         if _waits(client.run("signal_waits", [])) is None:  # no job of this store has ever waited for a signal
             return []

@@ -4,7 +4,7 @@ Indexes, counters and limit state are derived from the jobs, so they can all be 
 lost, and its remaining data is removed.
 
 Repair exists because Redis, unlike a SQL database, can lose single keys, and a job that is missing from an index would never
-run. It is frozen: it gets bug fixes but no new features. A `noeviction` policy prevents the usual cause.
+run. The server's `noeviction` policy prevents the usual cause. This module gets bug fixes but no new features.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ class Repair:
             self._lock.release()
 
     def run_to_end(self, now: Micros | None) -> Generator[RepairProgress, None, None]:
-        """Check for damage and repair all of it: `Repairable.mend`."""
+        """Check for damage and repair all of it. This implements `Repairable.mend`."""
         if not self._lock.acquire(blocking=False):
             yield RepairProgress(by_another=True)
             return
@@ -116,7 +116,10 @@ class Repair:
                 return
 
     def _acquire(self) -> bool | None:
-        """Take or renew ownership of the repair. Return `False` if there is no damage, `None` if another process owns it."""
+        """Take or renew ownership of the repair, and return `True` on success.
+
+        Returns `False` if there is no damage, and `None` if another process owns the repair.
+        """
         return _optional_bool(self._run("repair_check", self._id))
 
     def _run(self, name: str, *values: object) -> bytes:
@@ -227,18 +230,19 @@ class Repair:
         waitlist_names = names(self._client, state.value) if state in (State.QUEUED, State.HELD) else []
         if max(counter_count, len(groups), len(waitlist_names)) <= _STEP_SIZE:
             return _number(self._run("repair_counts", state.value, groups))
-        # The rest applies the rule of `repair_counts.lua` in several calls. For `None`, `index_sizes` counts the whole state.
+        # The code below applies the rule of `repair_counts.lua` in several calls: the changes are stored only if they bring the
+        # sum of the counters closer to the size of the indexes. Given `None`, `index_sizes` counts the whole state.
         batches: Sequence[list[str] | None] = list(batched(waitlist_names, _STEP_SIZE)) or [None]
         indexed = sum(_number(self._run("index_sizes", state.value, batch)) for batch in batches)
         current, _ = counters(self._client, self._now)
         stored = sum(number for group, number in current.items() if group.state is state)
         changes = [(queue, task, counted - before) for queue, task, before, counted in groups if counted != before]
-        wanted = stored + sum(by for _, _, by in changes)
-        if wanted != indexed and abs(wanted - indexed) >= abs(stored - indexed):
+        corrected = stored + sum(by for _, _, by in changes)
+        if corrected != indexed and abs(corrected - indexed) >= abs(stored - indexed):
             return abs(stored - indexed)
         for batch in batched(changes, _STEP_SIZE):
             self._run("adjust_counts", state.value, batch)
-        return abs(wanted - indexed)
+        return abs(corrected - indexed)
 
     def _repair_partitions(self) -> Iterator[None]:
         """Recompute the held counts of all partitions and then their running counts, and yield after each step."""

@@ -46,6 +46,7 @@ local function sample_is_intact()
   return true
 end
 
+-- Return whether every registered worker has a lease.
 local function have_leases()
   local workers = call('HKEYS', WORKERS)
   if #workers > MAX_CHECKED then return true end

@@ -39,8 +39,8 @@ _REVISION_LENGTH = 16
 
 class RedisSchedules(RedisFeature):
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
-        present, rows = _schedules(self._ready().run("schedules", now=now))
-        return present, sorted(rows, key=lambda row: (row.task, row.name))
+        current_time, rows = _schedules(self._ready().run("schedules", now=now))
+        return current_time, sorted(rows, key=lambda row: (row.task, row.name))
 
     def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
         return msgpack.decode(self._ready().run("put_schedules", list(changes)), type=list[bool]) if changes else []
@@ -122,15 +122,18 @@ class RedisSchedules(RedisFeature):
 def _stored_action(
     exists: bool, before: StoredSchedule | None, after: StoredSchedule | None
 ) -> Literal["keep", "delete", "put"]:
-    """Return what a change does to the stored schedule. If that cannot be decoded, `exists` is true but `before` is `None`."""
+    """Return what a change does to the stored schedule.
+
+    If the stored schedule cannot be decoded, `exists` is true but `before` is `None`.
+    """
     if after is None:
         return "delete" if exists else "keep"
     return "keep" if after == before else "put"
 
 
-def _load(client: Client, script: str, lock_id: str, rows: Sequence[object]) -> None:
+def _load(client: Client, script_name: str, lock_id: str, rows: Sequence[object]) -> None:
     transfer_lock.check_held(current_lock(client), lock_id)
-    if not msgpack.decode(client.run(script, lock_id, rows), type=bool):
+    if not msgpack.decode(client.run(script_name, lock_id, rows), type=bool):
         raise StoreError(
             "this store is not sealed for importing schedules: another `rota move` may have completed the transfer"
         )

@@ -21,7 +21,7 @@ from rota.stores.redis.search.reads import index_pages
 _MAX_EXAMINED = 50_000
 """`retrying_of` examines at most this many scheduled jobs, and at most this many queued or held jobs."""
 _MAX_BYTES = 4 * MAX_ERROR_LENGTH
-"""How much of a reason the scripts return. They count bytes, and a character has up to four."""
+"""How many bytes of a reason the scripts return. A character has up to four bytes."""
 
 _reply = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
 
@@ -92,8 +92,8 @@ def _within(jobs: Iterable[FailedJob], counts: Counter[str], each: int) -> Itera
             yield job
 
 
-def _read(client: Client, script: str, *arguments: object) -> tuple[int, list[FailedJob]]:
-    examined, rows = _reply(client.run(script, *arguments))
+def _read(client: Client, script_name: str, *arguments: object) -> tuple[int, list[FailedJob]]:
+    examined, rows = _reply(client.run(script_name, *arguments))
     return examined, [
         FailedJob(canonical_id(id), task, queue, at, kind, error[:MAX_ERROR_LENGTH])
         for id, task, queue, at, kind, error in rows

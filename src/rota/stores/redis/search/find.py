@@ -1,8 +1,12 @@
 """Finds jobs by filter, in steps that each block the server for a few milliseconds at most.
 
-Three strategies give the same result. A scan of all jobs, newest first, is fast when many match. Small state indexes are read
-in one step. A state index that is large, but much smaller than the store, is scanned in steps. Unique keys have their own
-index.
+Three strategies give the same result:
+
+- `_scan` scans all jobs, newest first. It is fast when many jobs match.
+- `_find_by_state` reads small state indexes in one step.
+- `_scan_by_state` scans a state index in steps. It suits an index that is large, but much smaller than the store.
+
+Unique keys have their own index.
 """
 
 from __future__ import annotations
@@ -54,7 +58,7 @@ class ScanResult(Struct, frozen=True):
 
 
 def find(client: Client, which: Filter, limit: int, before: str | None, cut: int | None = None) -> list[JobRow]:
-    """`Store.find`. With `cut`, large values end after about that many bytes.
+    """Implement `Store.find`. If `cut` is given, large values are truncated to about that many bytes.
 
     A job that matches throughout the search is never missed, however else it changes. The exception is a job whose priority
     changes during a search of very many queued jobs.

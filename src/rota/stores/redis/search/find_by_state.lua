@@ -6,8 +6,12 @@
 -- cannot be missed by changing state. The script gives up if there are more than `groups` counters, or if the indexes hold more
 -- than `max_ids` ids.
 --
--- Returns the jobs (nil if it gave up); whether `max_bytes` truncated them; how many jobs may match, ignoring the filter's key
--- and worker; and the number of ids in the indexes. The last two are nil if there were too many counters.
+-- Returns four values:
+-- - the jobs, or nil if the script gave up
+-- - whether `max_bytes` truncated the list of jobs
+-- - how many jobs may match, ignoring the filter's key and worker
+-- - the number of ids in the indexes
+-- The last two values are nil if there were too many counters.
 
 local FETCH_BATCH = 100
 

@@ -38,7 +38,7 @@ def scan(
     """Yield each batch of examined ids, with the set of ids in it that match.
 
     The scan goes through all jobs while many of them match. After the first batch with few matches, it changes to the state
-    indexes, unless those are too large.
+    indexes, unless the indexes are too large.
     """
     argument = _argument(which, attempted)
     step = _FIRST_STEP
@@ -103,7 +103,10 @@ def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:
 
 
 def _lua_pattern(pattern: TextPattern) -> tuple[str, bool]:
-    """Return the pattern for Lua's `string.find`, and whether it is plain text, which has no alternatives for any character."""
+    """Return the pattern for Lua's `string.find`, and whether the pattern is plain text.
+
+    A pattern is plain text if none of its characters has alternatives.
+    """
     if all(len(each) == 1 for each in pattern):
         return "".join(pattern), True
     return "".join(_any_of(each) if len(each) > 1 else _PUNCTUATION.sub(r"%\g<0>", each) for each in pattern), False

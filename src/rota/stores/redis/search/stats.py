@@ -23,7 +23,7 @@ _FIRST_STEP = 20
 _STEP_GROWTH = 8
 """The factor by which each further step grows."""
 _MAX_SCANNED = 100 * MAX_PER_SCRIPT
-"""Maximum number of jobs examined to find the oldest of each queue and task. Beyond it, see `_search_from_end`."""
+"""Maximum number of jobs examined to find the oldest of each queue and task. `_search_from_end` then takes over."""
 _SCANS_PER_CALL = 200
 """Maximum number of indexes that one script call scans."""
 _SOONEST: Micros = -(2**62)
@@ -78,9 +78,9 @@ def running(client: Client) -> list[RunningGroup]:
     workers = _ids(client.run("worker_ids"))
     at = 0
     while at < len(workers):
-        requested, found = _running(client.run("running", workers[at : at + _SCANS_PER_CALL], MAX_PER_SCRIPT))
+        workers_read, found = _running(client.run("running", workers[at : at + _SCANS_PER_CALL], MAX_PER_SCRIPT))
         rows += [RunningGroup(*each) for each in found]
-        at += requested
+        at += workers_read
     return rows
 
 
@@ -175,7 +175,7 @@ class Search(Struct):
 def first_dues(
     client: Client, groups: Iterable[Group], now: Micros, by_task: bool, max_scanned: int = _MAX_SCANNED
 ) -> dict[Group, Micros]:
-    """Return the oldest due time of each group, except running ones.
+    """Return the oldest due time of each group. Groups of running jobs are left out.
 
     Without `by_task`, a group stands for all tasks of a queue and state, and its `task` must be empty.
     """
@@ -283,7 +283,7 @@ _finished = msgpack.Decoder(tuple[Micros | None, int | None, list[tuple[str, str
 
 
 def throughput(client: Client, window: Micros, now: Micros | None) -> list[Throughput]:
-    """`Store.flow`."""
+    """Count the jobs that were enqueued or finished within the window. This implements `Store.flow`."""
     finished: Counter[tuple[str, str | None, State]] = Counter()
     for state in sorted(FINAL):
         # Each call returns the `at` and `offset` at which the next call continues. Both are `None` at the end.

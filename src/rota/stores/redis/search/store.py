@@ -51,11 +51,10 @@ class RedisSearch(RedisFeature):
                 waiting[group] = waiting.get(group, 0) + number
         dues = first_dues(client, waiting, now, by_task=False)
         rows = [Unfinished(group.queue, group.state, None, number, dues.get(group, now)) for group, number in waiting.items()]
-        # The running jobs by queue and worker. The name does not refer to the state `held`.
-        held: dict[tuple[str, str], list[RunningGroup]] = {}
+        by_queue_and_worker: dict[tuple[str, str], list[RunningGroup]] = {}
         for each in running(client):
-            held.setdefault((each.queue, each.worker), []).append(each)
-        for (queue, worker), busy in held.items():
+            by_queue_and_worker.setdefault((each.queue, each.worker), []).append(each)
+        for (queue, worker), busy in by_queue_and_worker.items():
             jobs, oldest = sum(each.jobs for each in busy), min(each.oldest for each in busy)
             rows.append(Unfinished(queue, State.RUNNING, worker, jobs, oldest))
         return rows

@@ -22,7 +22,7 @@ from rota.stores.shared import transfer_lock
 _MAX_REPLY_BYTES = 8 * 1024 * 1024
 """Maximum bytes of jobs exported per call. A single larger job is still exported."""
 
-_present = msgpack.Decoder(str | None).decode
+_lock_text = msgpack.Decoder(str | None).decode
 _dumped = msgpack.Decoder(
     tuple[str | None, list[tuple[JobReply, list[records.Attempt], str | None, list[logs.StoredLog]]]]
 ).decode
@@ -32,8 +32,8 @@ _loaded = msgpack.Decoder(int | str | None).decode
 class RedisTransfer(RedisFeature):
     def seal(self, seal: TransferLock) -> None:
         refusal, text = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
-        present = _present(self._ready().run("transfer_lock", seal.id, seal.run, refusal, text, seal.done, seal.takes_over))
-        transfer_lock.check_acquirable(None if present is None else transfer_lock.from_json(present), seal)
+        existing = _lock_text(self._ready().run("transfer_lock", seal.id, seal.run, refusal, text, seal.done, seal.takes_over))
+        transfer_lock.check_acquirable(None if existing is None else transfer_lock.from_json(existing), seal)
 
     def unseal(self, seal: TransferLock) -> bool:
         return msgpack.decode(self._ready().run("transfer_unlock", transfer_lock.to_json(seal)), type=bool)

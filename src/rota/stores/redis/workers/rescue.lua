@@ -1,5 +1,5 @@
 -- flags: none
--- Rescue up to `limit` jobs of workers whose lease has expired, and delete such workers once they have none: [now, limit].
+-- Rescue up to `limit` jobs of workers whose lease has expired, and delete each such worker once it has no jobs: [now, limit].
 -- Returns the jobs with the fields of `Lost`, and the time until the next lease expires.
 
 local limit = input[2]

@@ -10,7 +10,8 @@ local Batches = {waits = {}} -- by context, the waits that were read
 -- Return the key that holds the id of a group's leader, until the leader's call has collected its items.
 function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
 
--- Return how much later than its own time a job is due. For a job that is no item, that is 0.
+-- Return how much later than its own time a job is due. An item's *own time* is the time at which it would be due without its
+-- batch. The result is 0 for a job that is not an item.
 -- An item that has never been claimed is delayed by the wait in its own context. The wait is read for each item, because
 -- earlier releases put items with different waits in one group.
 -- A requeued item is delayed by its `Completion.slack`, which is DUE minus NOT_BEFORE. A difference above LONGEST_SLACK is

@@ -2,8 +2,8 @@
 
 local Dependencies = {}
 
--- If a parent has ended, return its outcome, its result (only `with_result`) and its reason. A missing parent counts as
--- cancelled. Otherwise mark the parent as awaited, and return nil.
+-- If a parent has ended, return its outcome, its result and its reason. The result is nil unless `with_result` is set. A
+-- missing parent counts as cancelled. If the parent is unfinished, mark it as awaited and return nil.
 function Dependencies.await_parent(parent, with_result)
   local job = load(parent)
   if not job then return 'cancelled', nil, 'deleted' end
@@ -17,8 +17,8 @@ function Dependencies.await_parent(parent, with_result)
   any_awaited = true
 end
 
--- Link an unsaved job to a parent. The job waits for the link if the parent is unfinished. It also waits if the parent has
--- ended in a way that cancels the job, until `promote` counts the link and does the cancelling.
+-- Link an unsaved job to a parent. The job waits for the link if the parent is unfinished. The job also waits if the parent has
+-- ended in a way that cancels the job. In that case `promote` later counts the link and cancels the job.
 function Dependencies.link_parent(id, job, name, n, parent, strict, output)
   local link = {parent, strict, output, Dependencies.await_parent(parent, output)}
   Links.add(id, name, n, link)
@@ -119,7 +119,7 @@ function Dependencies.clear_items(id, ranges)
   end
 end
 
--- Delete links 0 and 1 of a name, and their counters. These links are a wait with its signal, or a mark.
+-- Delete links 0 and 1 of a name, and their counters. The links are either a mark, or a wait (link 0) and its signal (link 1).
 function Dependencies.delete_named(id, name)
   call('HDEL', Links.key(id), Links.field(name, 0), Links.field(name, 1))
   call('HDEL', Links.counts_key(id), name .. '\0order', name .. '\0last')
@@ -176,9 +176,9 @@ end
 -- with a reason but no result is one whose result was dropped.
 function Dependencies.is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
 
--- Give a retried job's link the last known outcome of its parent, which is no longer stored. If that parent is a child which
--- the retry would repeat, the link gets the reason MISSING instead, so that the child is enqueued again. That never happens to
--- a gather with one of the marks RUNS_ONCE and LEADS_TO_ONCE.
+-- Call this for a retried job's link whose parent is no longer stored. The link gets the parent's last known outcome. There is
+-- one exception: if the link leads to a child that the retry would repeat, the link gets the reason MISSING, which makes the
+-- job enqueue the child again. The exception does not apply to a gather that has the mark RUNS_ONCE or LEADS_TO_ONCE.
 function Dependencies.restore_outcome(id, field, link)
   local kept = call('HGET', Links.kept_key(link[PARENT]), 'outcome')
   local outcome, result, reason
@@ -272,9 +272,9 @@ function Dependencies.reopen_link(id, job, field, link)
   return true
 end
 
--- Make a finished, unindexed job that is retried wait again for the parents that have not succeeded. The parents may be retried
--- too, so their states are examined later, by `Settle.arm_reopened_links` or `promote`. Returns whether the job must wait
--- before it runs.
+-- Call this for a finished, unindexed job that is being retried. It makes the job wait again for the parents that have not
+-- succeeded. The parents may be retried too, so their states are examined later, by `Settle.arm_reopened_links` or `promote`.
+-- Returns whether the job must wait before it runs.
 function Dependencies.link_again(id, job)
   -- `listens`: the wait of a gather that can end early was deleted. The job must run to begin that wait again, so it does not
   -- wait for its children now. `has_parents`: the job waits for a parent or predecessor of its own, and not only for children.

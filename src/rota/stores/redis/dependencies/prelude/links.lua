@@ -149,8 +149,9 @@ local function text_of(id, job, field)
   return call('HGET', texts_key(id), field) or nil
 end
 
--- Return whether results may be shared, and raise the required version for that if necessary. Returns false instead if a higher
--- version would stop a registered worker.
+-- Return whether results may be shared. Sharing needs the layout SHARED_RESULTS_VERSION, so this function raises the version
+-- that the store requires if necessary. If a registered worker does not support that version, it changes nothing and returns
+-- false.
 function Links.allow_sharing()
   if (tonumber(call('HGET', VERSION, 'needs')) or 1) >= SHARED_RESULTS_VERSION then return true end
   for _, version in ipairs(call('HVALS', WORKER_VERSIONS)) do
@@ -164,7 +165,8 @@ end
 -- The most links that a script counts itself when their parents succeed. It leaves the others to `promote`.
 local MAX_SUCCEEDED_LINKS = 100
 
--- The bytes that all copies of one result may take before the result is shared. Two copies are always allowed.
+-- Each link normally stores a copy of its parent's result. If all copies together would take more than this many bytes, the
+-- result is *shared*: it is stored once, and the links refer to it. Two copies are always allowed.
 local MAX_COPIED = 262144
 
 -- By parent, the last `result` that this script has shared, and the `reference` that links store for it.
@@ -188,8 +190,8 @@ local may_be_followed
 
 local MAX_SUCCESSORS = 10
 
--- Return whether a job has followers besides its successors in a sequence. Only MAX_SUCCESSORS links are read, and the result
--- is true if the job has that many.
+-- Return whether a job has followers besides its successors in a sequence. Only MAX_SUCCESSORS links are read. A job that has
+-- at least that many links to it counts as having such followers.
 function Links.has_followers(id)
   for number, member in ipairs(call('ZRANGE', Links.followers_key(id), 0, MAX_SUCCESSORS - 1)) do
     local _, field = Links.split_follower(member)
@@ -362,8 +364,8 @@ function Links.end_halt(id, job)
   Links.end_all(id, 'failed', nil, job[REASON])
 end
 
--- Make an unindexed job wait for its links. If its due time is still to come, NOT_BEFORE keeps that time for when the links
--- end.
+-- Make an unindexed job wait for its links. If the job's due time is in the future, NOT_BEFORE keeps that time, and the job
+-- will not run before it.
 function Links.make_waiting(job)
   job[NOT_BEFORE] = job[DUE] > now and job[DUE] or nil
   job[STATE], job[DUE] = 'scheduled', NEVER

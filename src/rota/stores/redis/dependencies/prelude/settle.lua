@@ -1,4 +1,5 @@
--- Counting the links whose parents have ended, which releases or cancels their jobs.
+-- Counting the links whose parents have ended. To *count* a link is to apply its outcome to the link's job, which may release
+-- or cancel the job. To *arm* a link is to make it wait for its parent, or to copy the outcome if the parent has ended.
 
 local SETTLE_BATCH = 1000 -- links that an operator's change settles itself; `promote` settles the rest
 
@@ -122,7 +123,7 @@ function Settle.arm_link(id, field, retry)
 end
 
 -- Complete this script's retries: retry up to `limit` children, and then arm the links to parents. This cannot be left to
--- `promote`. In the meantime a parent could end without a trace, or be retried and join a sequence behind its follower.
+-- `promote`. Before `promote` runs, a parent could end without a trace, or be retried and join a sequence behind its follower.
 function Settle.arm_reopened_links(limit)
   local function arm(kind, id, field)
     call('ZREM', LINK_WORK, kind .. id .. field)

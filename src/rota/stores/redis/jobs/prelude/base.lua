@@ -28,12 +28,12 @@ local TRANSFER_LOCK = base .. ':seal'
 local lock_error = call('HGET', TRANSFER_LOCK, 'words')
 if lock_error then return redis.error_reply(lock_error) end
 
--- At its memory limit, the server rejects writes that use memory unless the script has already written something. This empty
--- write comes first, so workers can still renew leases and finish jobs, and jobs can be deleted. A script with the flag
--- `allocates-memory` skips it and is rejected.
+-- At its memory limit, the server rejects writes that use memory, unless the script has already written something. Deleting a
+-- key that does not exist counts as such a first write. It lets workers renew leases and finish jobs at the limit, and lets
+-- jobs be deleted. A script with the flag `allocates-memory` does not get this block, and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
--- The same empty write, for a script with the flag `allocates-memory` to use in those calls that must not be rejected.
+-- The same empty write as a function. A script with the flag `allocates-memory` calls it when it must not be rejected.
 local function bypass_memory_limit() call('DEL', base .. ':nothing') end
 
 -- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same order.

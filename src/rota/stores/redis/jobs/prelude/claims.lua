@@ -20,9 +20,9 @@ end
 -- Record a worker's offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the
 -- worker withdraws the offer or a queue is paused, and for a few seconds at most. The offer leaves out the `limited` tasks,
 -- except as `PlainOnly.deliverable` allows.
--- Producers of earlier releases read only the first values of an offer: some read only the first list of queues, and others
--- read all but `deliverable`. An offer with `limited` tasks therefore leaves the first list empty, so that a producer which
--- reads only that list delivers nothing.
+-- Producers of earlier releases read only the first values of an offer. Some producers read only the first list of queues, and
+-- others read everything except `deliverable`. An offer with `limited` tasks therefore leaves the first list empty and has its
+-- queues in a second list. A producer that reads only the first list then delivers nothing.
 local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end

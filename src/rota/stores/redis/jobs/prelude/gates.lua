@@ -50,8 +50,9 @@ local function require_version(version)
   end
 end
 
--- Require the layout of the last release if one of these workers has an older layout. The required version is not raised
--- without need, because a low version lets scripts skip the work for the features of higher versions.
+-- If one of these workers has a layout older than LAST_RELEASE_VERSION, require that version, which unregisters the worker. The
+-- required version is raised only in that case, because a low version lets scripts skip the work for the features of higher
+-- versions.
 local function shut_out_earlier_releases(workers)
   if required_version() >= LAST_RELEASE_VERSION then return end
   for _, worker in ipairs(workers) do

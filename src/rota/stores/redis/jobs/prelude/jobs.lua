@@ -8,7 +8,8 @@ local function load(id)
   local packed = job_cache[id]
   if packed == nil then packed = call('GET', job_key(id)) end
   if not packed then return nil end
-  -- The values are read without the array's header, which is three times as fast: the table does not have to grow.
+  -- Unpack the values one by one, without the array's header. That is three times as fast as unpacking the array, because the
+  -- table does not have to grow.
   local kind, high, low = packed:byte(1, 3)
   local last, values_at
   if kind == 0xdc then -- an array whose length follows in two bytes
@@ -36,8 +37,8 @@ local function load(id)
   return job, packed
 end
 
--- Return whether a job's success can be appended to its packed form. FAIR and BATCH are not tested, because they matter only
--- until the job is claimed.
+-- Return whether a job can be plain while it runs, which lets its success be appended to its packed form (see `base.lua`). FAIR
+-- and BATCH are not tested, because they matter only until the job is claimed.
 local function runs_plain(job)
   return not (job[KEY] or job[DEBOUNCE_KEY] or job[PARTITION] or job[PERMITS])
     and not (job[EXPIRES] or job[REPLACED] or job[LINKED] or job[SEQUENCE] or job[START_CLAIM] or job[TASK_VERSION])
@@ -120,7 +121,8 @@ local function held_waitlist(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0'
 
 local function version_group(job) return job[QUEUE] .. '\0' .. job[TASK] .. '\0' .. job[TASK_VERSION] end
 
--- Add a job that has a version to its group in VERSION_GROUPS if it is `waiting`, and otherwise remove it from the group.
+-- Update the version index for a job that has a version. A `waiting` job is added to its group in VERSION_GROUPS, and any other
+-- job is removed from the group. Version 1 is not indexed.
 local function index_version(id, job, waiting)
   if job[TASK_VERSION] == 1 then return end
   local group = version_group(job)
@@ -133,8 +135,8 @@ local function index_version(id, job, waiting)
   end
 end
 
--- Add a job to LISTENERS. Each call also checks one random entry, so that stale entries which an older process left behind
--- disappear over time.
+-- Add a job to LISTENERS. A process of an older release can leave stale entries there. To remove them over time, each call also
+-- checks one random entry.
 local function index_listener(id)
   local other_id = call('HRANDFIELD', LISTENERS)
   if other_id and not indexed[other_id] then
@@ -257,8 +259,8 @@ local function index_job(id, job)
   elseif state == 'scheduled' then
     add(SCHEDULED, job[DUE], id)
     if job[LISTENING] then index_listener(id) end
-    -- Wake idle workers if this job is the next to become due. If another job is due first, they read their timers again at
-    -- that time. A job that expires or is due NEVER always wakes them.
+    -- Wake idle workers if this job is the next to become due. If another job is due first, the workers read their timers again
+    -- at that job's due time. A job that expires or is due NEVER always wakes the workers.
     if not should_notify and (job[EXPIRES] or job[DUE] >= NEVER or call('ZCOUNT', SCHEDULED, now + 1, job[DUE]) == 0) then
       notify()
     end
@@ -285,8 +287,8 @@ local function acquire_key(id, job)
   if job[KEY] then call('HSET', UNIQUE_KEYS, job[TASK] .. '\0' .. job[KEY], id) end
 end
 
--- Return whether this id belongs to a job other than the one described. A job with KEY_WAITING loses its key at the first
--- claim, so from then on it matches any key.
+-- Return whether a job with this id is stored and has another task, other arguments, another key or another context. A job with
+-- KEY_WAITING loses its key at the first claim, so from then on that job matches any key.
 local function collides(id, task, args, key, context)
   local job = load(id)
   if not job then return false end
@@ -421,8 +423,10 @@ function Debounce.supersede(id, job, successor)
   return true
 end
 
--- Requeue a running job and save it. The job is due after `wait`, or keeps its position in the queue if `wait` is nil. A `wait`
--- of -1 has no end time: the job waits until its links are counted or, if it `listens`, until it is woken.
+-- Requeue a running job and save it. `wait` decides when the job is due:
+-- - nil: the job keeps its position in the queue.
+-- - -1: the wait has no end time. The job waits until its links are counted or, if it `listens`, until it is woken.
+-- - Any other value: the job is due after that duration.
 local function requeue(id, job, reason, wait, listens)
   unindex_job(id, job)
   set_text(id, job, REASON, reason)

@@ -58,13 +58,13 @@ function Debounce.follow_predecessor(id, job)
   local predecessor_id, predecessor = Debounce.unfinished(job)
   if not predecessor or Debounce.supersede(predecessor_id, predecessor, id) then return end
   require_version(WORKFLOWS_VERSION)
-  -- This is the link PREDECESSOR_FIELD. It is not strict and takes no output, which the two `false` say.
+  -- This adds the link PREDECESSOR_FIELD. The last two arguments are `strict` and `output`.
   Dependencies.link_parent(id, job, '', 0, predecessor_id, false, false)
   Links.make_waiting(job)
 end
 
--- Insert a job given as `records.encode_job` returns it, unless its id exists or its key is held. If another job holds the key,
--- return that job's id, and otherwise nil.
+-- Insert a job, unless its id exists or its key is held. `new` is a result of `records.encode_job`. If another job holds the
+-- key, return that job's id. Otherwise return nil.
 -- `copied` has the options that are stored as they are, by field number. `replace` is set for a debounced job, and lists the
 -- fields that it overwrites in the key's holder.
 local function add_one(new)

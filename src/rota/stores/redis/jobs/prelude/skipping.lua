@@ -1,9 +1,9 @@
 -- Claims that step over the jobs of some tasks: those that are paused, blocked or left to other workers.
 --
--- A *span* is a series of consecutive skipped jobs in a sorted set. A hash remembers each span's last member and length, under
--- its level and first member, so that a claim can jump over a backlog. A span whose length has changed is read again. Spans
--- nest in levels as in a skip list, so that only the jobs near the change are read. The hash's field 'since' is the time from
--- which the age of its spans is measured.
+-- A *span* is a series of consecutive skipped jobs in a sorted set. Spans are remembered in a hash, so that a claim can jump
+-- over a backlog. A field of the hash is a span's level and first member, and its value is the span's last member and length. A
+-- span whose length has changed is read again. Spans nest in levels as in a skip list, so only the jobs near the change are
+-- read. The age of the spans is measured from the time in the hash's field 'since'.
 --
 -- If one job leaves a span and another joins it, the length hides the change, and the new job is missed. Spans are therefore
 -- forgotten in two cases. If a claim finds fewer jobs than the counters promise, the spans are forgotten at once. If there are
@@ -83,8 +83,9 @@ function Skipping.height(member)
   return height
 end
 
--- Step over the skipped jobs of a sorted set, from the skipped member `first` on. Returns the first member that is not skipped,
--- and its rank. The member is nil at the end of the set, and both are nil if the script has used up its steps.
+-- Step over the skipped jobs of a sorted set, starting at the skipped member `first`. Returns the first member that is not
+-- skipped, and its rank. The member is nil at the end of the set. The member and the rank are both nil if the script has used
+-- up its steps.
 -- An entry is a table of a `member` and its `rank`. The span of level 0 is the whole series of skipped jobs.
 function Skipping.pass(key, filter, first)
   local spans = Skipping.spans_key(key, filter)
@@ -181,8 +182,8 @@ function Skipping.scan(found, key, priority, filter, limit)
   return kept
 end
 
--- Return up to `limit` jobs of each queue that are not skipped. Also return the keys of the doubtful spans: those of the queues
--- in which the scan found fewer jobs than the counters promise.
+-- Return up to `limit` jobs of each queue that are not skipped. Also return the keys of the doubtful spans. A queue's spans are
+-- *doubtful* if the scan found fewer jobs in the queue than the job counters promise.
 function Skipping.scan_queues(queues, limit, filters)
   local others = Skipping.count_others(filters)
   local found, doubtful = {}, {}

@@ -26,7 +26,8 @@ local function sorts_before(one, other)
   return one.due < other.due or (one.due == other.due and one.head < other.head)
 end
 
--- Restore the order of a binary heap of cursors, in which only the cursor at `at` may be too high.
+-- Restore the order of a binary min-heap of cursors. Only the cursor at index `at` may be out of place, and it can only move
+-- down.
 local function sift_down(heap, at)
   local cursor, size = heap[at], #heap
   while 2 * at <= size do

@@ -87,8 +87,8 @@ function Limits.available_at(size, status, running, cost)
   local available = math.max(now, status.closed or now)
   if size[CONCURRENCY] then return running < size[CONCURRENCY] and available or nil end
   if not Limits.last_start(size, status, available) then return available end
-  -- A job waits for its own cost or for the cost that a held job has `wanted`, but never for more than a full bucket. It may
-  -- start once at most `spare` units are in use.
+  -- A job needs as many free units as it costs, or as a held job has `wanted` if that is more. It never needs more than a full
+  -- bucket. The job may start once at most `spare` units are in use.
   local needed = math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
   local spare = size[BURST] - needed
   local to_replenish = math.max(0, (status.used or 1) - spare)
@@ -107,8 +107,8 @@ function Limits.schedule_recheck(partition, recheck_at, available)
   end
 end
 
--- Compare the caller's size overrides with the stored ones. Returns nil if they are the same, and otherwise the stored ones as
--- a flat list of names and sizes.
+-- Compare the caller's size overrides with the stored overrides. Returns nil if they are the same. Otherwise returns the stored
+-- overrides as a flat list of names and sizes.
 function Limits.changed_overrides(overrides)
   local present, total = call('HGETALL', LIMITS), 0
   for _ in pairs(overrides) do total = total + 1 end
@@ -201,8 +201,9 @@ function Limits.expect_job(rates, costs)
   end
 end
 
--- Return the start time of the job from `Limits.expect_job`, which is the next start of the fastest rate. If another rate would
--- delay the job, return nil and that rate's partition: waiting for it would waste the fastest rate's start times.
+-- Return the start time of the job that `Limits.expect_job` prepared these rates for. That time is the next start of the
+-- fastest rate. If another rate would delay the job, return nil and that rate's partition, because waiting would waste the
+-- start times of the fastest rate.
 function Limits.common_start(rates)
   local fastest = rates[1]
   for _, status in ipairs(rates) do

@@ -106,8 +106,8 @@ function Partitions.recheck_limit(name)
   end
 end
 
--- Have claims recheck the partitions of every limit: a worker that joins or leaves may be the only one that declares a
--- different size.
+-- Have claims recheck the partitions of every limit. This is needed when a worker joins or leaves, for example, because that
+-- worker may be the only one that declares a different size.
 function Partitions.recheck_all()
   for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do Partitions.recheck_limit(name) end
 end

@@ -4,8 +4,8 @@
 --
 -- While a band has a waiting job with a fairness key, a sorted set lists the band's jobs in lexicographic order. A member is
 -- the fairness key, NUL, the due time and the id. A job without a fairness key has the empty key, and is listed only if it
--- arrives while the set exists. Its member stays when it leaves the band, until a search in `rotation.lua` finds and removes
--- it.
+-- arrives while the set exists. When such a job leaves the band, its member stays in the set until a search in `rotation.lua`
+-- removes the member.
 
 local left_bands = {} -- the bands that a job with a key has left
 

@@ -60,8 +60,8 @@ function Unread.envelopes(id)
   return found
 end
 
--- Remove a job's unread messages that were posted to its key, without decoding all their envelopes. The message that started
--- the job is not taken, because it could otherwise start one job after another forever.
+-- Remove and return the unread messages that were posted to a job's key, without decoding all their envelopes. The message that
+-- started the job is left behind, because it could otherwise start one job after another forever.
 -- Returns nil if there are no such messages, and otherwise a table:
 -- - `links` and `counts` are flat lists of fields and values, to be written to another job's links and link counters.
 -- - `envelopes` has the `arrival` and `text` of each message's envelope.
@@ -140,15 +140,15 @@ function Unread.take(id)
   return taken
 end
 
--- Delete the lasting key `id_key` that records a message's id, if that key still belongs to the message. The key names the job
--- in the message's envelope, which is `id`.
+-- Delete the lasting key `id_key` that records a message's id, if that key still belongs to the message. `id` is the id of the
+-- job in the message's envelope. The key belongs to the message if it names that job.
 function Unread.release_id(id_key, id)
   local member, holder = Lasting.find('', id_key)
   if member and holder == id then Lasting.delete(member) end
 end
 
--- Report the unread messages with envelopes of a job that has ended. `is_dropped` means that the job is being deleted. The ids
--- of its messages are then released, so that the messages can be posted again.
+-- Call this when a job has ended. It reports each unread message that has an envelope. `is_dropped` means that the job is being
+-- deleted. The ids of the messages are then released, so that the messages can be posted again.
 function Unread.report(id, job, is_dropped)
   for _, envelope in ipairs(Unread.envelopes(id)) do
     if is_dropped and envelope.id_key then Unread.release_id(envelope.id_key, envelope.id) end
